@@ -126,6 +126,10 @@ lab-node-install: lab-node-build ## on a real node, install beside Prometheus Op
 	@scripts/system-deps.sh prometheus-alertmanager:prometheus-alertmanager
 	$(LAB).node installation $(LAB_ARGS)
 
+.PHONY: lab-node-probes
+lab-node-probes: lab-node-build ## on a real node, add finished jobs until the operator's probe kills it (a quarter of an hour)
+	$(LAB).node probes $(LAB_ARGS)
+
 .PHONY: lab-proxy
 lab-proxy: ## test the lab's fault proxy, if Go is installed
 	@if command -v go >/dev/null; then \

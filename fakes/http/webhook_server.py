@@ -12,6 +12,7 @@ from advisor.service.state.notices import Notice, NoticeKind
 from fakes.http.servers import serve_in_thread
 
 SECRET = "T0-very-secret"
+_LOOPBACK = "127.0.0.1"
 Behaviour = Callable[["Receiver"], None]
 
 
@@ -35,8 +36,9 @@ class Hook(ThreadingHTTPServer):
     daemon_threads = True
     block_on_close = False
 
-    def __init__(self, behave: Behaviour) -> None:
-        super().__init__(("127.0.0.1", 0), Receiver)
+    def __init__(self, behave: Behaviour, host: str = _LOOPBACK) -> None:
+        self._host = host
+        super().__init__((host, 0), Receiver)
         self.behave = behave
         self.received: list[tuple[str, str, Any]] = []
         self.released = threading.Event()
@@ -47,7 +49,7 @@ class Hook(ThreadingHTTPServer):
     @property
     def url(self) -> str:
         """The URL, which contains a secret as real webhook URLs do."""
-        return f"http://127.0.0.1:{self.server_address[1]}/hooks/{SECRET}?key={SECRET}"
+        return f"http://{self._host}:{self.server_address[1]}/hooks/{SECRET}?key={SECRET}"
 
 
 def statuses(*codes: int, **headers: str) -> Behaviour:
@@ -65,9 +67,9 @@ def statuses(*codes: int, **headers: str) -> Behaviour:
 
 
 @contextmanager
-def serve_webhook(behave: Behaviour) -> Iterator[Hook]:
+def serve_webhook(behave: Behaviour, host: str = _LOOPBACK) -> Iterator[Hook]:
     """Run a webhook that answers each request with `behave`."""
-    server = Hook(behave)
+    server = Hook(behave, host)
     with serve_in_thread(server, server.released):
         yield server
 

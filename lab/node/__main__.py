@@ -4,6 +4,7 @@ import contextlib
 import os
 import shutil
 import signal
+import subprocess
 import sys
 import time
 from pathlib import Path
@@ -13,12 +14,12 @@ import click
 
 from advisor import __version__
 from fakes.processes import LabError
-from lab.binaries import BuildError, cache_folder
+from lab.binaries import BuildError
 from lab.node.cases import RECORDINGS, load_cases
 from lab.node.deploy import IN_OPERATOR_NAMESPACE, RELEASE, install, push
 from lab.node.images import build_images, list_images
 from lab.node.installation import try_two_commands
-from lab.node.machine import USER, Node, start_node
+from lab.node.machine import USER, Node, open_node, start_node
 from lab.node.outage import try_outage
 from lab.node.programs import build_programs
 from lab.node.replicas import try_handovers, try_saturation
@@ -36,10 +37,6 @@ _INSTALLATION_STEPS: Final = {
 
 def _say(text: str) -> None:
     click.echo(text, err=True)
-
-
-def _open_node() -> Node:
-    return Node(build_programs(lambda _: None), cache_folder() / "running-node")
 
 
 def _prepare(stack: contextlib.ExitStack, node: Node, *, has_chart: bool = True, has_old_ray: bool = True) -> None:
@@ -72,7 +69,7 @@ def build() -> None:
 @main.command()
 def up() -> None:
     """Start the node and install everything; Ctrl-C stops it."""
-    node = _open_node()
+    node = open_node()
     with contextlib.ExitStack() as stack, contextlib.suppress(KeyboardInterrupt):
         _prepare(stack, node)
         click.echo("everything is up; try: python -m lab.node exec kubectl get pods --all-namespaces")
@@ -95,7 +92,7 @@ def list_command() -> None:
 @click.option("--lean", is_flag=True, help="Only the round trip of kubectl's output and why, without the chart.")
 def test(names: tuple[str, ...], out: Path, keep_recordings: bool, lean: bool) -> None:
     """Run all cases or the named ones, on the running node or on a new one, and check the product's reports."""
-    cases, node, faults = load_cases(names), _open_node(), []
+    cases, node, faults = load_cases(names), open_node(), []
     with contextlib.ExitStack() as stack:
         has_old_ray = any(case.image == "old-ray" for case in cases.values())
         _prepare(stack, node, has_chart=not lean, has_old_ray=has_old_ray)
@@ -122,7 +119,7 @@ def test(names: tuple[str, ...], out: Path, keep_recordings: bool, lean: bool) -
 @click.option("--out", type=click.Path(path_type=Path), default=Path("lab-recordings/installation"), show_default=True)
 def installation_command(names: tuple[str, ...], out: Path) -> None:
     """Install the chart beside a Prometheus Operator, and run two replicas of KubeRay; later steps need the first."""
-    node, faults = _open_node(), []
+    node, faults = open_node(), []
     images = list_images(build_programs(_say))
     stack_image, tools = make_stack_image(images["base"], _say)
     build_images([*images.values(), stack_image], _say)
@@ -139,12 +136,25 @@ def installation_command(names: tuple[str, ...], out: Path) -> None:
     sys.exit(1 if faults else 0)
 
 
+@main.command(context_settings={"ignore_unknown_options": True}, add_help_option=False)
+@click.argument("arguments", nargs=-1)
+def probes(arguments: tuple[str, ...]) -> None:
+    """Add finished jobs until the operator's probe kills it; python -m lab.node.probes --help has the arguments."""
+    node = open_node()
+    images = list_images(build_programs(_say))
+    build_images([images[name] for name in ("base", "compiler", RELEASE)], _say)
+    with contextlib.ExitStack() as stack:
+        _prepare(stack, node, has_chart=False, has_old_ray=False)
+        push(node, images[RELEASE], __version__)
+        sys.exit(subprocess.call(node.enter(sys.executable, "-m", "lab.node.probes", *arguments)))
+
+
 @main.command("exec", context_settings={"allow_interspersed_args": False})
 @click.option("--reader", is_flag=True, help="With the manual's read-only role, not as administrator.")
 @click.argument("command", nargs=-1, required=True)
 def exec_command(command: tuple[str, ...], reader: bool) -> None:
     """Run a command in the running node's network, with its kubeconfig, kubectl and helm."""
-    words = _open_node().enter(*command, user=USER if reader else "super-admin")
+    words = open_node().enter(*command, user=USER if reader else "super-admin")
     os.execvp(words[0], words)
 
 

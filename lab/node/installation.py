@@ -73,7 +73,7 @@ def list_open_checks(node: Node, others: Mapping[str, str] | None = None) -> lis
 def try_two_commands(node: Node, out: Path, say: Callable[[str], None]) -> list[str]:
     """Install as README does, and then as ``check`` says; return what is missing or open afterwards."""
     faults = _try_readme(node, say)
-    _uninstall(node)
+    uninstall(node)
     commands = run_check(node)[-1]["command"]
     say(commands)
     begin = time.monotonic()
@@ -86,11 +86,7 @@ def try_two_commands(node: Node, out: Path, say: Callable[[str], None]) -> list[
 
 
 def _try_readme(node: Node, say: Callable[[str], None]) -> list[str]:
-    """Run README's commands; without a StorageClass, README says to leave out the volume."""
-    _uninstall(node)
-    commands = read_readme_installation().replace("registry.example.com", REGISTRY)
-    say(commands := f"{commands} --set persistence.enabled=false")
-    _run_in_checkout(node, commands)
+    say(install_as_readme(node))
     monitoring = dict.fromkeys(("scrape", "rules", "alertmanager", "dashboards"), "off")
 
     def list_faults() -> list[str]:
@@ -99,7 +95,16 @@ def _try_readme(node: Node, say: Callable[[str], None]) -> list[str]:
     return _wait_for_faults(list_faults) or _try_other_namespace(node, say)
 
 
-def _uninstall(node: Node) -> None:
+def install_as_readme(node: Node, options: str = "") -> str:
+    """Run README's commands, and return them. Without a StorageClass, README says to leave out the volume."""
+    uninstall(node)
+    commands = read_readme_installation().replace("registry.example.com", REGISTRY)
+    commands = f"{commands} --set persistence.enabled=false {options}"
+    _run_in_checkout(node, commands)
+    return commands
+
+
+def uninstall(node: Node) -> None:
     node.run("helm", "uninstall", RELEASE, IN_OPERATOR_NAMESPACE, "--ignore-not-found", "--wait")
     node.run("kubectl", "delete", "secret", LOGIN_SECRET, IN_OPERATOR_NAMESPACE, "--ignore-not-found")
 

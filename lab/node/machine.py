@@ -12,7 +12,8 @@ from typing import Final
 
 from fakes.paths import ROOT
 from fakes.processes import LabError, Process, run_command, wait_until
-from lab.binaries import Toolbox
+from lab.binaries import Toolbox, cache_folder
+from lab.node.programs import build_programs
 
 NODE_ADDRESS: Final = "10.99.0.1"
 REGISTRY: Final = "registry.test"
@@ -41,6 +42,11 @@ class Hierarchy:
         return Path("/sys/fs/cgroup", self.controllers.removeprefix("name=") or "unified")
 
     @property
+    def node_cgroup(self) -> Path:
+        """The node's cgroup, below this process's own."""
+        return self.mount_point / self.path.lstrip("/") / _CGROUP
+
+    @property
     def mount_options(self) -> str:
         """Arguments of ``mount`` that select it."""
         if not self.controllers:
@@ -62,6 +68,12 @@ def parse_hierarchies(text: str) -> list[Hierarchy]:
 
 def read_hierarchies() -> list[Hierarchy]:
     return parse_hierarchies(Path("/proc/self/cgroup").read_text(encoding="utf-8"))
+
+
+def find_pod_cgroup(uid: str, controller: str) -> Path:
+    """Return the folder with a controller's files for one of the node's Pods."""
+    hierarchy = next(found for found in read_hierarchies() if controller in found.controllers.split(","))
+    return next(hierarchy.node_cgroup.rglob(f"pod{uid}"))
 
 
 class Node:
@@ -121,6 +133,11 @@ class Node:
             return ""
 
 
+def open_node() -> Node:
+    """Return the one node of this machine, whether it runs or not."""
+    return Node(build_programs(lambda _: None), cache_folder() / "running-node")
+
+
 @contextlib.contextmanager
 def start_node(node: Node) -> Iterator[Process]:
     """Start the node, and wait until it is Ready.
@@ -167,7 +184,7 @@ def _create_cgroups() -> Iterator[list[Path]]:
 
     The caller's limits then apply to all Pods.
     """
-    cgroups = [hierarchy.mount_point / hierarchy.path.lstrip("/") / _CGROUP for hierarchy in read_hierarchies()]
+    cgroups = [hierarchy.node_cgroup for hierarchy in read_hierarchies()]
     try:
         for cgroup in cgroups:
             cgroup.mkdir(exist_ok=True)
