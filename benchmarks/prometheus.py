@@ -33,9 +33,11 @@ span = Window(float(sys.argv[2]), float(sys.argv[3]))
 begin = time.process_time()
 with PrometheusClient(sys.argv[1]) as client:
     source = PrometheusSource(client, find_operator(client, OperatorFilter(), span), span)
-    report = make_report(load_source(source), Options())
+    loaded = load_source(source)
+    report = make_report(loaded, Options())
     requests = len(client.costs)
 used = time.process_time() - begin
+assert not loaded.observed.mixed_targets, "the API server's counters were left out"
 print(used, requests, resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024)
 """
 _PLAIN = """
@@ -78,7 +80,7 @@ def _tool() -> Tool:
 def _parse_checkout(text: str) -> Path:
     checkout = Path(text).resolve()
     if not (checkout / "advisor" / "__init__.py").is_file():
-        raise argparse.ArgumentTypeError(f"{checkout} has no package advisor; run: git worktree add FOLDER 67f91d0")
+        raise argparse.ArgumentTypeError(f"{checkout} has no package advisor; run: git worktree add FOLDER COMMIT")
     return checkout
 
 

@@ -435,10 +435,12 @@ def _container_metrics() -> Iterator[_Metric]:
 
 def _api_server_metrics() -> Iterator[_Metric]:
     """Yield sums and counts of an API server with Gatekeeper, whose only client is the operator."""
+    calls_by_start: dict[float, float] = {}  # of each process of the operator
 
     def summary(name: str, labels: Sequence[Mapping[str, str]], mean_seconds: float) -> _Metric:
         def read(operator: _Operator) -> list[float]:
-            count = operator.verbs["POST"].calls.read()
+            calls_by_start[operator.started] = operator.verbs["POST"].calls.read()
+            count = sum(calls_by_start.values())
             return [count * mean_seconds, count] * len(labels)
 
         heads = (head for own in labels for part in ("sum", "count") for head in _heads(f"{name}_{part}", [own]))
@@ -541,7 +543,7 @@ class Week:
     step: float = 60.0
     cluster: str | None = None
     rollout: bool = False
-    has_api_server: bool = False  # its counters restart with the operator's
+    has_api_server: bool = False  # it runs on while the operator restarts
 
     @property
     def end(self) -> float:

@@ -219,9 +219,15 @@ def _suspect(case: Case) -> Candidate | None:
     - At least `causes.MAX_CONFLICT_RATIO` fail: REMOTE, because the retry after a conflict usually succeeds.
     - The share is unknown: SLIGHT, or REMOTE if objects wait for a worker.
     """
-    is_ratio_decided = case.ranges["client.conflict_ratio"].at_least(case.thresholds.conflict_ratio) is not None
-    if is_ratio_decided or case.signals.log.conflicts.known:
+    candidate = None if case.signals.log.conflicts.known else _weigh_conflicts(case)
+    if candidate is None:
         return None
+    # This comes last, because it takes long to derive the ranges.
+    is_ratio_decided = case.ranges["client.conflict_ratio"].at_least(case.thresholds.conflict_ratio) is not None
+    return None if is_ratio_decided else candidate
+
+
+def _weigh_conflicts(case: Case) -> Candidate | None:
     min_share = case.thresholds.surplus_ratio
     if case.conflicts and case.conflicts >= min_share * case.reconciles:
         reason = "writes are refused with 409; how many writes there are is not known"

@@ -258,8 +258,8 @@ def _list_loads(series: OperatorSeries, objective: Objective) -> list[_Load]:
     times = series.scrapes
 
     def find_largest(columns: Iterable[Sequence[float | None]]) -> list[float]:
-        rows = zip([0.0] * (len(times) - 1), *columns, strict=True)
-        return [max(value or 0.0 for value in row) for row in rows]
+        known = ([value or 0.0 for value in column] for column in columns)
+        return list(map(max, zip([0.0] * (len(times) - 1), *known, strict=True)))
 
     def list_waits(controllers: Iterable[ControllerSeries]) -> list[float]:
         return find_largest(controller.list_request_waits(times) for controller in controllers)

@@ -164,8 +164,10 @@ def find_onset(curves: Sequence[Curve], window: Window) -> float | None:
         return None
     curve = Curve.merge(curves)
     mean_rate = total / window.seconds
-    times = (time for time in curve.times if window.start <= time < window.end)
-    onset = min(times, key=lambda time: curve.get(time) - mean_rate * (time - window.start), default=window.start)
+    inside = slice(bisect_left(curve.times, window.start), bisect_left(curve.times, window.end))
+    times = curve.times[inside]
+    leads = [count - mean_rate * (time - window.start) for time, count in zip(times, curve.totals[inside], strict=True)]
+    onset = times[leads.index(min(leads))] if leads else window.start
     calm_seconds = onset - window.start
     if calm_seconds < _MIN_CALM_SECONDS:
         return None
@@ -183,11 +185,12 @@ def find_end(curves: Sequence[Curve], window: Window) -> float | None:
         return None
     start = find_onset(curves, window) or window.start
     curve = Curve.merge(curves)
-    times = (time for time in curve.times if start <= time <= window.end)
+    times = select_scrapes(curve.times, Window(start, window.end))
     # The events of the time after each sample. A single interval would make one stray event look frequent.
-    counts = {time: curve.get(min(window.end, time + _MIN_CALM_SECONDS)) - curve.get(time) for time in times}
-    rare_count = max(counts.values(), default=0.0) / _MIN_END_FACTOR
-    ends = (following for time, following in pairwise(counts) if counts[time] > rare_count)
+    later_times = [min(window.end, time + _MIN_CALM_SECONDS) for time in times]
+    counts = list(map(sub, curve.get_each(later_times), curve.get_each(times)))
+    rare_count = max(counts, default=0.0) / _MIN_END_FACTOR
+    ends = (following for following, count in zip(times[1:], counts, strict=False) if count > rare_count)
     end = max(ends, default=window.end)
     return end if window.end - end >= max(_MIN_CALM_SECONDS, end - start) else None
 
@@ -196,10 +199,12 @@ def increases(curves: Sequence[Curve], times: Sequence[float]) -> list[float | N
     """Return the total increase in each interval between consecutive times."""
     totals: list[float | None] = [None] * (len(times) - 1)
     for curve in curves:
-        indices = [max(0, index) for index in _indices(curve.times, times)]
-        for index, (first, last) in enumerate(pairwise(indices)):
-            if last > first:
-                totals[index] = (totals[index] or 0.0) + curve.totals[last] - curve.totals[first]
+        counts = curve.totals
+        indices = [index if index > 0 else 0 for index in _indices(curve.times, times)]
+        totals = [
+            (total or 0.0) + counts[last] - counts[first] if last > first else total
+            for total, (first, last) in zip(totals, pairwise(indices), strict=True)
+        ]
     return totals
 
 
@@ -284,8 +289,9 @@ def find_gaps(times: Sequence[float], min_seconds: float = 0.0) -> set[int]:
 
 def _indices(sampled: Sequence[float], times: Sequence[float]) -> Sequence[int]:
     """Return the index of the last sample at or before each time, or -1."""
-    if sampled == times:
-        return range(len(times))
+    first = bisect_left(sampled, times[0]) if times else 0
+    if list(sampled[first : first + len(times)]) == list(times):  # usual, since the series share their scrapes
+        return range(first, first + len(times))
     return [bisect_right(sampled, time) - 1 for time in times]
 
 
