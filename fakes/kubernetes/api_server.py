@@ -6,9 +6,11 @@ import itertools
 import json
 import threading
 import time
+from bisect import bisect_right
 from collections.abc import Callable, Iterator
 from datetime import datetime
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from operator import attrgetter
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 from urllib.parse import parse_qs, urlsplit
@@ -117,7 +119,7 @@ class ApiServer:
         self.cuts = 0
         self.cut_abruptly = False
         self._objects: dict[str, dict[str, dict[str, Any]]] = {plural: {} for plural in _PLURALS}
-        self._events: list[Event] = []
+        self._events: dict[str, list[Event]] = {plural: [] for plural in _PLURALS}
         self._version = 100
         self._oldest = 0
         self._bookmark = 0
@@ -141,7 +143,7 @@ class ApiServer:
             self._version += 1
             body = body | {"metadata": body["metadata"] | {"resourceVersion": str(self._version)}}
             self._objects[plural][key] = body
-            self._events.append(Event(self._version, plural, "ADDED" if is_new else "MODIFIED", body))
+            self._events[plural].append(Event(self._version, plural, "ADDED" if is_new else "MODIFIED", body))
             self.changed.notify_all()
             return self._version
 
@@ -153,7 +155,7 @@ class ApiServer:
                 return
             self._version += 1
             body = body | {"metadata": body["metadata"] | {"resourceVersion": str(self._version)}}
-            self._events.append(Event(self._version, plural, "DELETED", body))
+            self._events[plural].append(Event(self._version, plural, "DELETED", body))
             self.changed.notify_all()
 
     def versions(self, kind: str) -> dict[str, int]:
@@ -166,7 +168,7 @@ class ApiServer:
         with self.changed:
             self._version += 1
             self._oldest = self._version
-            self._events.clear()
+            self._events = {plural: [] for plural in _PLURALS}
             self._left.clear()
 
     def bookmark(self) -> None:
@@ -225,7 +227,8 @@ class ApiServer:
                 if version < self._oldest:
                     yield GONE
                     return
-                pending = [event for event in self._events if event.version > version and event.plural == plural]
+                events = self._events[plural]
+                pending = events[bisect_right(events, version, key=attrgetter("version")) :]
                 is_over = request.cuts != self.cuts or time.monotonic() > ends_at
                 if self._bookmark > version and not pending:
                     metadata = {"resourceVersion": str(self._bookmark)}

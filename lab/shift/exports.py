@@ -11,7 +11,9 @@ import msgspec
 from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.sources.kubernetes.kinds import WARNING_EVENTS, ObservedObject, as_object_change
 from advisor.sources.kubernetes.objects.warning_events import WarningEvents
+from advisor.sources.metrics.exposition_parser import Exposition, Sample
 from advisor.sources.metrics.openmetrics_writer import SampleSpool
+from lab.scenario import OperatorSettings
 from lab.shift.driver import Shift
 from lab.shift.infrastructure import list_args
 from lab.shift.inputs import EXISTING, LOG, SCRAPE_SECONDS, Scrape, read_lines, read_scrapes, read_watches
@@ -50,17 +52,20 @@ def format_prometheus_samples(inputs: Path) -> Iterator[str]:
 
 def write_recording(shift: Shift, inputs: Path, out: Path) -> None:
     """Write a recording that ``analyze --recording`` reads, with the first settings of the shift."""
+    _, settings = shift.settings[0]
     out.mkdir(exist_ok=True)
     (out / "metrics.om.gz").unlink(missing_ok=True)
     spool = SampleSpool(out / "metrics.om.gz")
     for scrape in read_scrapes(inputs):
+        instance = _INSTANCES[scrape.target]
         if scrape.text is not None:
-            spool.take(scrape.time, parse_scrape(scrape.text, _INSTANCES[scrape.target]))
+            spool.take(scrape.time, parse_scrape(scrape.text, instance))
+        if scrape.target == "operator":
+            spool.take(scrape.time, _describe_target(scrape, settings))
     spool.sort()
     with gzip.open(out / "operator.log.gz", "wb", compresslevel=3) as file:
         file.writelines(read_lines(inputs / LOG))
     (out / "objects.jsonl.gz").write_bytes(gzip.compress(b"".join(_format_changes(inputs)), compresslevel=3))
-    _, settings = shift.settings[0]
     setup = {
         "version": settings.release,
         "args": list_args(settings),
@@ -69,6 +74,16 @@ def write_recording(shift: Shift, inputs: Path, out: Path) -> None:
         "scrape_interval_seconds": SCRAPE_SECONDS,
     }
     (out / "setup.json").write_bytes(msgspec.json.format(msgspec.json.encode(setup), indent=1) + b"\n")
+
+
+def _describe_target(scrape: Scrape, settings: OperatorSettings) -> Exposition:
+    """Return what the product's recorder adds to each scrape of the operator: ``up`` and the CPU limit."""
+    instance = ("instance", _INSTANCES["operator"])
+    samples = [Sample("up", (instance,), float(scrape.text is not None))]
+    if settings.cpu_limit_cores is not None:
+        labels = (("container", "kuberay-operator"), instance, ("resource", "cpu"))
+        samples.append(Sample("kube_pod_container_resource_limits", labels, settings.cpu_limit_cores))
+    return Exposition(samples, {}, 0, ended=True)
 
 
 def _format_changes(inputs: Path) -> list[bytes]:
