@@ -9,6 +9,7 @@ from contextlib import closing
 
 import pytest
 
+from advisor.model.harm import FAILED_JOB
 from advisor.model.inputs.source_data import SubmitterEnd
 from advisor.sources.net.endpoint import ScrapeAccess
 from advisor.sources.recordings.pseudonyms import Pseudonyms
@@ -48,10 +49,11 @@ def test_watcher_counts_and_serves_the_jobs_that_the_outage_has_failed(start_sec
         for now in range(int(start or times[0]), int(times[-1])):
             watcher.advance(now)
         served = read_requests(parse_sidecar_url(watcher.url), ScrapeAccess()).harms
-        assert {harm.name: harm.is_retried for harm in served} == expected
-        assert watcher.held.measurements().harms == served
+        failed_jobs = [harm for harm in served if harm.kind == FAILED_JOB]
+        assert {harm.name: harm.is_retried for harm in failed_jobs} == expected
+        assert [harm for harm in watcher.held.measurements().harms if harm.kind == FAILED_JOB] == failed_jobs
         assert read_value(watcher, FAILED_JOBS) == len(expected)
-        assert read_value(watcher, LAST_FAILURE) == max((harm.until for harm in served), default=0)
+        assert read_value(watcher, LAST_FAILURE) == max((harm.until for harm in failed_jobs), default=0)
 
 
 def test_anonymised_recording_keeps_a_sidecars_end_without_the_name_of_its_pod():
