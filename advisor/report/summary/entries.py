@@ -198,7 +198,8 @@ def _make_cause(report: Report) -> Entry:
     possible_causes = () if finding.severity is Severity.INFO else report.candidates[:MAX_LISTED]
     lines: list[Line] = [(Span(cause.code.value, "code"), f": {cause.reason}") for cause in possible_causes]
     label = "Cause" if is_cause(finding) or report.candidates else "Finding"
-    return Entry(label, [Paragraph(title), Bullets(lines)])
+    # The headline already names a proven cause, but nothing else names the possible ones.
+    return Entry(label, [Paragraph(title), Bullets(lines)], rank=CAVEAT_RANK if lines else IMPORTANT_RANK)
 
 
 def _is_summary_shown(report: Report) -> bool:
@@ -518,12 +519,15 @@ def _make_past_phases(incident: Incident, now: float) -> Entry:
 def _make_input(report: Report) -> Iterator[Block]:
     """Yield "Input", with the first three notes on problems in reading the data, and "Data", which says what was read.
 
-    Further notes are only counted. "Data" is yielded twice: in a short form for a terminal, and in full for
-    ``--verbose`` and Markdown.
+    The second and third note yield to failed jobs and the patch. Further notes are only counted.
+
+    "Data" is yielded twice: in a short form for a terminal, and in full for ``--verbose`` and Markdown.
     """
     notes = report.source.notes
     note_lines = [f"{note.where}: {note.message}" for note in notes[:MAX_LISTED]]
-    yield Entry("Input", make_shortened_list(note_lines, len(notes), "notes"), rank=CAVEAT_RANK)
+    first_note, *further_notes = make_shortened_list(note_lines, len(notes), "notes")
+    yield Entry("Input", [first_note], rank=CAVEAT_RANK)
+    yield Entry("Input", further_notes, rank=ESSENTIAL_RANK)
     short_lines = (wording.source_line(report, has_counts=False), wording.profile_line(report))
     yield Entry("Data", [Paragraph(line, is_note=True) for line in short_lines], views=View.BRIEF)
     full_lines = (wording.source_line(report), wording.profile_line(report, verbose=True))

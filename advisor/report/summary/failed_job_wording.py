@@ -68,9 +68,12 @@ def describe_failure(failure: Reason, report: Report) -> str:
 
 
 def describe_long_waits(failure: Reason, report: Report) -> str:
-    """Give the figure of the operator's histogram, or say that it begins after the failures; "" if it was not read."""
+    """Give the figure of the operator's histogram, or say that it begins after the failures.
+
+    Return "" if the histogram was not read, or if the report's incident already shows that the operator is late.
+    """
     long_waits = _get_long_waits(report)
-    if long_waits is None:
+    if long_waits is None or report.ongoing_incident is not None:
         return ""
     started = format_instant(long_waits.since)
     clock = format_clock(started, report.data_until)
