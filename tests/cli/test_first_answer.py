@@ -38,7 +38,9 @@ def test_answer_has_verdict_and_leading_reason(report):
 
 def test_past_reason_is_shown_with_its_end(report):
     past = replace(REASON, is_ongoing=False)
-    assert REASON.last_seen in format_first_answer(replace(report, reasons=(past,)), is_complete=True)
+    assert "over, last seen at 2026-12-20 20:50:00 UTC" in format_first_answer(
+        replace(report, reasons=(past,)), is_complete=True
+    )
 
 
 def test_message_is_one_short_line_without_control_characters(report):
