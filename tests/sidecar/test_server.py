@@ -198,6 +198,8 @@ class TestRecording:
             "command_length": None,
             "has_sidecar": None,
             "switches": None,
+            "listed_kinds": None,
+            "metrics_probe_seconds": None,
             "has_live_log": False,
             "scrape_interval_seconds": 5.0,
         }

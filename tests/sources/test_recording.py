@@ -210,6 +210,8 @@ class TestSetup:
             "has_sidecar",
             "switches",
             "unwatched",
+            "listed_kinds",
+            "metrics_probe_seconds",
         }
 
     @pytest.mark.parametrize(
