@@ -16,7 +16,7 @@ from benchmarks.regret.closed_loop.trial import ADVICE, EARLIER, POLICIES, THUMB
 from benchmarks.regret.command import make_parser, publish
 from benchmarks.regret.earlier_advisor import extract_earlier
 
-PUBLISHED_SEEDS: Final = range(124245, 124275)
+PUBLISHED_SEEDS: Final = range(324159, 324189)
 """Draw the first at random, and draw again after a change that was made with these in view.
 
 The advice was developed with these seeds, so they are not unseen: 0 to 599, 370653 to 370682, 398018 to 398047,
