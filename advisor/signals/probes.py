@@ -13,6 +13,7 @@ from typing import Final
 from msgspec.structs import replace
 
 from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
+from advisor.knowledge.probes import MAX_QUIET_CPU_SHARE
 from advisor.model.harm import KILLED, Harm
 from advisor.model.inputs.settings import SettingSource
 from advisor.model.inputs.source_data import Series
@@ -22,8 +23,6 @@ from advisor.signals.observations import Observations
 from advisor.signals.operator_signals import OperatorSignals, ProbeFigures
 from advisor.signals.samples.curves import Gauge, select_scrapes
 
-_MAX_QUIET_CPU_SHARE: Final = 0.8
-"""An operator that uses more of its limit is throttled by its work, which a burst does at any size of the page."""
 _MIN_QUIET_SCRAPES: Final = 2
 _MAX_QUIET_SCRAPES: Final = 20
 _MAX_AGE_SECONDS: Final = 3600.0
@@ -105,7 +104,7 @@ def _list_quiet_durations(
         if around is None:
             continue
         used_cores = observed.measure_cpu_cores(around)
-        has_spare_cpu = used_cores is not None and used_cores < _MAX_QUIET_CPU_SHARE * limit_cores
+        has_spare_cpu = used_cores is not None and used_cores < MAX_QUIET_CPU_SHARE * limit_cores
         if has_spare_cpu and not any(controller.backlog.get(time) for controller in observed.controllers):
             yield seconds
 

@@ -60,6 +60,14 @@ class TestCost:
         assert [reader.get_answer(SLOW_SECONDS) for _ in range(4)] == [3.0, 8.0, 8.0, 8.0]
         assert reader.pacer.is_over_budget
 
+    def test_one_lucky_answer_does_not_set_the_price_of_the_usual_ones(self):
+        """On a real node, the same page took between 0.28 and 1.2 s."""
+        reader = Reader(default_seconds=2.0)
+        used_cores = 0.03
+        durations = [0.28, *5 * [SLOW_SECONDS]]
+        intervals = [reader.get_answer(took, process_cpu_seconds=5.0 + used_cores * reader.now) for took in durations]
+        assert intervals[-1] == pytest.approx(8.0)
+
     def test_default_interval_is_a_minimum(self):
         reader = Reader(default_seconds=30.0)
         assert {reader.get_answer(SLOW_SECONDS) for _ in range(4)} == {30.0}

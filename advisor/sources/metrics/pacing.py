@@ -11,6 +11,7 @@ import math
 from dataclasses import dataclass, replace
 from typing import Final
 
+from advisor.knowledge.probes import MAX_QUIET_CPU_SHARE
 from advisor.signals.samples.series_names import SCRAPE_DURATION
 from advisor.sources.metrics.exposition_parser import Exposition, Sample
 
@@ -105,11 +106,13 @@ class ScrapeAttempt:
 
 
 class _CostEstimate:
-    """Estimates the operator's CPU time for each scrape, as the lowest of several upper bounds.
+    """Estimates the operator's CPU time for each scrape.
 
-    The response time also includes waits for the network and for the CPU quota. The latter are longest in a burst, when
-    scrapes matter most. But the work grows with the size of the page, so the lowest cost per byte so far applies to a
-    slow answer too. And a slow network shows in the operator's own CPU counter, which then hardly rises.
+    A quiet operator's response time shows what a scrape has cost, which differs widely from one to the next. A slow
+    network shows in the operator's own CPU counter, which then hardly rises.
+
+    In a burst, when scrapes matter most, the response time is mostly a wait for the CPU quota. But the work grows with
+    the size of the page, so a busy operator's answer is priced by the lowest cost per byte so far.
     """
 
     def __init__(self) -> None:
@@ -122,10 +125,12 @@ class _CostEstimate:
         cpu_seconds = rules.cpu_seconds(attempt.seconds)
         if attempt.exposition is None:
             return cpu_seconds  # nothing shows that the page is still cheap
-        cpu_seconds = min(cpu_seconds, self._measure_process(attempt.exposition))
+        process_seconds = self._measure_process(attempt.exposition)
+        cpu_seconds = min(cpu_seconds, process_seconds)
         size_bytes = max(1, attempt.size_bytes)
         self._cpu_seconds_per_byte = min(self._cpu_seconds_per_byte, cpu_seconds / size_bytes)
-        return self._cpu_seconds_per_byte * size_bytes
+        is_quiet = process_seconds < MAX_QUIET_CPU_SHARE * rules.cpu_limit_cores * passed_seconds
+        return cpu_seconds if is_quiet else self._cpu_seconds_per_byte * size_bytes
 
     def _measure_process(self, exposition: Exposition) -> float:
         """Return all CPU time of the operator since its previous answer; infinite if its counter has not risen."""
