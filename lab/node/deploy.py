@@ -63,14 +63,14 @@ def create_namespace(name: str) -> dict[str, Any]:
     return {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}
 
 
-def read_kuberay() -> Manifests:
-    """KubeRay's plain manifests, with our namespace and image."""
+def read_kuberay(namespace: str = OPERATOR_NAMESPACE) -> Manifests:
+    """KubeRay's plain manifests for a namespace, with our image."""
     config = find_operator_source(_KUBERAY) / "config"
     manifests = [item for name in _KUBERAY_FILES for item in read_all((config / f"{name}.yaml").read_text("utf-8"))]
     for manifest in manifests:
         manifest["metadata"].pop("namespace", None)
         for subject in manifest.get("subjects", ()):
-            subject["namespace"] = OPERATOR_NAMESPACE
+            subject["namespace"] = namespace
         if manifest["kind"] == "Deployment":
             manifest["spec"]["template"]["spec"]["containers"][0]["image"] = f"{REGISTRY}/kuberay-operator:v{_KUBERAY}"
     return manifests

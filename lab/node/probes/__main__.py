@@ -10,19 +10,16 @@ from fakes.paths import ROOT
 from fakes.processes import LabError
 from lab.node.machine import open_node
 from lab.node.probes.killed import try_kills
-from lab.node.probes.observed import Run, add_jobs_until_slow, describe_runs, list_faults, observe_new_operator
+from lab.node.probes.observed import Run, add_jobs_until_slow, describe_runs, list_faults, observe_new_operators
 from lab.node.probes.platform import Platform
 
-_RUNS: Final = 5
 _STEPS: Final = ("observed", "killed")
 
 
 def _observe(platform: Platform, checkout: Path, out: Path) -> list[Run]:
-    out.mkdir(exist_ok=True)
-    runs = []
-    for number in range(1, _RUNS + 1):
-        runs.append(observe_new_operator(platform, checkout, out / f"report-{number}.txt"))
-        click.echo(f"{out.name}, run {number}: {describe_runs(runs[-1:])}")
+    runs = observe_new_operators(platform, checkout, out)
+    for run in runs:
+        click.echo(run)
     click.echo(f"{out.name}: {describe_runs(runs)}")
     return runs
 

@@ -10,12 +10,12 @@ from typing import Any, Final
 from fakes.http.webhook_server import Hook, serve_webhook, statuses
 from fakes.paths import ROOT
 from fakes.processes import wait_until
-from lab.node.deploy import apply, read_kuberay
 from lab.node.installation import install_as_readme, uninstall
 from lab.node.machine import NODE_ADDRESS, Node
 from lab.node.probes.analysis import analyze, names_cause
+from lab.node.probes.operator import Operator
 from lab.node.probes.platform import Platform
-from lab.node.replicas import OPERATOR, run_kubectl
+from lab.node.replicas import run_kubectl
 from lab.node.runner import fetch_latest_report
 
 MAX_ANSWER_SECONDS: Final = 120.0
@@ -29,24 +29,25 @@ _SECRET: Final = "advisor-webhook"
 
 def try_kills(platform: Platform, out: Path, say: Callable[[str], None]) -> list[str]:
     """Double the finished jobs under the installed chart, follow the advice, and return the bars that are missed."""
-    node = platform.node
+    node, operator = platform.node, Operator(platform)
     with serve_webhook(statuses(204), NODE_ADDRESS) as hook:
         try:
+            platform.add_jobs(2 * platform.job_count)
+            operator.start()
             _install(node, hook)
-            platform.start_operator(2 * platform.job_count)
-            wait_until("the second kill", lambda: platform.read().restarts >= 2, _LOOP_SECONDS, pause=1.0)
+            wait_until("the second kill", lambda: operator.read().restarts >= 2, _LOOP_SECONDS, pause=1.0)
             faults = _ask_command_and_service(platform, out, say)
             notices = [notice for _, _, body in hook.received for notice in body["notices"]]
             (out / "notices.json").write_text(json.dumps(notices, indent=2), encoding="utf-8")
             kinds = [notice["kind"] for notice in notices]
-            say(f"{platform.read().restarts} restarts with {platform.job_count} finished jobs; notices: {kinds}")
+            say(f"{operator.read().restarts} restarts with {platform.job_count} finished jobs; notices: {kinds}")
             if "new" not in kinds or "resolved" in kinds:
                 faults.append(f"during the kills, the notices were {kinds}")
-            return faults + _follow_advice(platform, out, say)
+            return faults + _follow_advice(operator, out, say)
         finally:
             uninstall(node)
-            run_kubectl(node, "delete", OPERATOR, f"secret/{_SECRET}")
-            apply(node, read_kuberay())
+            run_kubectl(node, "delete", "secret", _SECRET, "--ignore-not-found")
+            operator.stop()
 
 
 def _install(node: Node, hook: Hook) -> None:
@@ -81,7 +82,7 @@ def _ask_command_and_service(platform: Platform, out: Path, say: Callable[[str],
     return [f"the {speaker} did not name the cause in time" for speaker in sorted({"command", "service"} - in_time)]
 
 
-def _follow_advice(platform: Platform, out: Path, say: Callable[[str], None]) -> list[str]:
+def _follow_advice(operator: Operator, out: Path, say: Callable[[str], None]) -> list[str]:
     """Run the commands of the command's patch, if the service has the same values, and see whether the kills end."""
     command, service = (json.loads((out / f"{name}.json").read_text("utf-8")) for name in ("command", "service"))
     faults = []
@@ -92,12 +93,13 @@ def _follow_advice(platform: Platform, out: Path, say: Callable[[str], None]) ->
         return [*faults, "the command gives no patch"]
     for line in lines:
         say(line)
-        platform.node.run("sh", "-euc", line)
-    run_kubectl(platform.node, "rollout", "status", OPERATOR, f"--timeout={_LOOP_SECONDS}s")
+        operator.platform.node.run("sh", "-euc", line)
+    operator.wait_until_ready()
     time.sleep(_CALM_SECONDS)
-    (out / "service-after.json").write_text(json.dumps(fetch_latest_report(platform.node), indent=2), encoding="utf-8")
-    restarts = platform.read().restarts
-    say(f"after the patch: {restarts} restarts in {_CALM_SECONDS:.0f} s; a scrape takes {platform.time_scrape():.2f} s")
+    report = fetch_latest_report(operator.platform.node)
+    (out / "service-after.json").write_text(json.dumps(report, indent=2), encoding="utf-8")
+    restarts = operator.read().restarts
+    say(f"after the patch: {restarts} restarts in {_CALM_SECONDS:.0f} s")
     if restarts:
         faults.append("the patch has not ended the kills")
     return faults

@@ -6,7 +6,7 @@ import pytest
 
 from lab.node.probes.analysis import has_probe_warning, names_cause
 from lab.node.probes.observed import Run, list_faults
-from lab.node.probes.platform import Reading
+from lab.node.probes.operator import Reading
 
 HARMLESS = Run(idle_share=0.3, observed_share=0.4, seconds=30.0, restarts=0, has_warning=True)
 COSTLY = replace(HARMLESS, observed_share=0.6)
