@@ -32,6 +32,12 @@ def test_incident_has_one_notice_at_its_begin_and_one_with_its_cost_at_its_end()
     assert "90 RayJobs waited 40 s" in watched.notices[1].summary
 
 
+def test_incident_that_begins_after_the_last_answered_scrape_is_announced_with_its_cause():
+    last_scrape = example().data_until - BEGIN
+    unscraped = incident(since=last_scrape + 15, last=last_scrape + 60)
+    assert Watched().analyse(make_report(unscraped)) == [("new", SATURATED)]
+
+
 def test_cause_that_is_found_later_sends_no_further_notice_but_stands_in_the_history():
     watched = Watched()
     reports = make_report(incident(cause=None)), make_report(incident()), make_report(incident(is_over=True))

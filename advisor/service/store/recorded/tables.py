@@ -192,7 +192,9 @@ class Record:
         """Give a report's phases and charts to the incidents that are not fixed."""
         reported = {incident.since: incident for incident in report.incidents}
         start = min((report.source.window.start, *reported))
-        for known in self.list_incidents(operator, Window(start, report.data_until), limit=-1):
+        # An operator that answers no scrape can have an incident after the last sample.
+        end = max((report.data_until, *(incident.last_late for incident in report.incidents)))
+        for known in self.list_incidents(operator, Window(start, end), limit=-1):
             if not known.is_fixed:
                 timeline = join_timelines(self._read_details(known).timeline, report.timeline, known.incident)
                 found = reported.get(known.incident.since)
