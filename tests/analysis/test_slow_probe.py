@@ -3,6 +3,7 @@
 from contextlib import closing
 
 import pytest
+from msgspec.structs import replace
 
 from advisor.analysis import load_source
 from advisor.analysis.comparing.change_history import ChangeHistory
@@ -183,6 +184,13 @@ def test_warning_and_kills_each_get_one_notice_with_the_patch():
             report = analyse(report, day=day, **situation)
             sink.report("operator", report.source.window.end, report)
     assert ["500m" in notice.patch for notice in notices if notice.kind == "recommendation"] == [True, True]
+
+
+def test_limit_that_becomes_known_during_the_kills_is_no_new_recommendation():
+    killed = analyse(kills=LAST_KILLS)
+    unscraped = replace(killed.recommendation.slow_probe, limit_cores=None)
+    previous = replace(killed, recommendation=replace(killed.recommendation, slow_probe=unscraped))
+    assert analyse(previous, day=1, kills=LAST_KILLS).recommendation.revision == killed.recommendation.revision
 
 
 @pytest.mark.parametrize(

@@ -172,7 +172,7 @@ def _describe_new_probe(new: Recommendation, previous: Recommendation | None, in
     if probe is None or not new.advice.cpu_cores.moves:
         return ""
     known = None if previous is None else previous.slow_probe
-    if known is not None and (known.limit_cores, known.has_killed) == (probe.limit_cores, probe.has_killed):
+    if known is not None and known.has_killed == probe.has_killed and known.limit_cores in (None, probe.limit_cores):
         return ""
     if probe.has_killed:
         return "The operator was killed again and again while /metrics was too slow for its liveness probe."
