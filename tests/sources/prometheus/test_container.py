@@ -34,7 +34,7 @@ def address():
         make_unlimited(BURST, "burst"),
         make_limited(QUIET, "twice").add_kubelet("old-kubelet").add_limits("replica:8080"),
         make_limited(QUIET, "pinned").add_state(
-            "info", 1, image=DIGEST, image_spec=f"kuberay/operator:v1.4.2@{DIGEST}"
+            "info", 1, image=DIGEST, image_spec=f"kuberay/operator:v1.7.1@{DIGEST}"
         ),
         make_limited(QUIET, "untagged").add_state("info", 1, image=DIGEST),
         make_limited(RESTARTING, "killed").add_restarts("OOMKilled"),
@@ -60,7 +60,7 @@ def test_container_counts_once_with_two_exporters(address, last):
 
 
 def test_release_is_the_tag_in_the_spec_and_never_a_hash(address):
-    assert analyze(address, cluster="pinned").settings.version == "1.4.2"
+    assert analyze(address, cluster="pinned").settings.version == "1.7.1"
     assert analyze(address, cluster="untagged").settings.version_inferred
 
 
