@@ -7,6 +7,7 @@ import pytest
 from advisor.analysis import Options, analyse
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity
+from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
 from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.forecast_runs import REAL, read
@@ -17,6 +18,13 @@ pytestmark = pytest.mark.long
 @cache
 def report_on(name, **policy):
     return analyse(RecordingSource(REAL / f"defaults-{name}"), Options(policy=Policy(**policy)))
+
+
+@cache
+def report_on_late_services(simulated_pods):
+    """They meet the default objective, so their own forecast is only given with a stricter one."""
+    options = Options(policy=Policy(most_simulated_pods=simulated_pods), objective=Objective(delay_seconds=2.0))
+    return analyse(RecordingSource(REAL / "defaults-services"), options)
 
 
 def get_prediction(report, quantity):
@@ -34,7 +42,10 @@ def get_prediction(report, quantity):
     ],
 )
 def test_first_advice_is_among_the_best_measured_settings(load, bounds, simulated_pods):
-    report = report_on(load, most_simulated_pods=simulated_pods)
+    if load == "services":
+        report = report_on_late_services(simulated_pods)
+    else:
+        report = report_on(load, most_simulated_pods=simulated_pods)
     values = {name: getattr(report.advice, name).value for name in bounds}
     assert all(low <= values[name] <= high for name, (low, high) in bounds.items()), values
     assert get_prediction(report, report.advice.goal).simulated is bool(simulated_pods)
@@ -49,8 +60,14 @@ def test_forecast_that_a_full_server_breaks_has_named_its_condition():
     assert "writes stay" in ready.condition
 
 
+def test_offer_for_services_that_are_in_time_joins_the_preparation():
+    report = report_on("services", most_simulated_pods=10_000.0)
+    assert report.advice == report.recommendation.preparation
+    assert report.advice.new_values == {"concurrency": 10, "cpu_cores": 0.5}
+
+
 def test_polled_objects_get_a_forecast_of_their_queue_wait():
-    wait = get_prediction(report_on("services", most_simulated_pods=10_000.0), "queue_wait_seconds_mean")
+    wait = get_prediction(report_on_late_services(10_000.0), "queue_wait_seconds_mean")
     assert wait.controller == "rayservice"
     assert wait.high < wait.now / 4
 
