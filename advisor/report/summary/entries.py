@@ -20,6 +20,7 @@ from msgspec.structs import replace
 
 from advisor.advice.action import decide_action, get_question, is_step_back
 from advisor.diagnosis.engine import is_cause, rule_for
+from advisor.diagnosis.failed_jobs import list_main_failures
 from advisor.diagnosis.findings.error_retries import ERROR_LABEL
 from advisor.diagnosis.leading import get_leading_incident, get_leading_reason, get_measured_period, has_own_figures
 from advisor.diagnosis.time_wording import describe_room
@@ -119,10 +120,18 @@ def make_entries(report: Report) -> Iterator[Block]:
     incident = get_leading_incident(report)
     if incident is not None:
         yield _make_past_phases(incident, report.data_until)
+    if not _is_about_failed_jobs(report):
+        yield from make_failed_job_entries(report, action.command)
     yield from make_simultaneous_problems(report)
     yield from make_past_problems(report, unmentioned_changes)
     yield Entry("Requests", [Paragraph("" if report.delay is None else describe_delay(report.delay))], rank=EXTRA_RANK)
     yield from _make_input(report)
+
+
+def _is_about_failed_jobs(report: Report) -> bool:
+    """Whether the headline speaks of failed jobs. Otherwise they must not seem to belong to its problem."""
+    incident = get_leading_incident(report)
+    return bool(list_main_failures(report)) or (incident is not None and incident.has_failed_jobs)
 
 
 def _make_problem(report: Report, action: ActionText) -> Iterator[Block]:
@@ -137,7 +146,8 @@ def _make_problem(report: Report, action: ActionText) -> Iterator[Block]:
     incident = get_leading_incident(report)
     if incident is not None:
         yield from make_harm_entries(incident)
-    yield from make_failed_job_entries(report, action.command)
+    if _is_about_failed_jobs(report):
+        yield from make_failed_job_entries(report, action.command)
     yield Entry("Affected", [Paragraph(line) for line in affected], rank=IMPORTANT_RANK)
     outlook = "" if incident is None else describe_outlook(incident.outlook)
     yield Entry("Outlook", [Paragraph(outlook)], rank=IMPORTANT_RANK)
