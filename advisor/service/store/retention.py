@@ -53,10 +53,13 @@ def get_trusted_time(connection: sqlite3.Connection, now: float) -> float:
     """Return the time to prune by, in the caller's transaction.
 
     It is ``now``, unless that lies more than a day after the time of the last pruning. Then either the program was
-    stopped for long or the clock is wrong, so the new time counts only after an hour.
+    stopped for long or the clock is wrong, so the new time counts only after an hour. In a history that was never
+    pruned, the latest report stands for the last pruning.
     """
     row = connection.execute("SELECT believed, leapt FROM clock").fetchone()
-    believed, leapt = row or (now, None)
+    if row is None:
+        row = connection.execute("SELECT coalesce(max(time), ?), NULL FROM reports", (now,)).fetchone()
+    believed, leapt = row
     if now <= believed + _LEAP_SECONDS:
         believed, leapt = now, None
     elif leapt is None or not 0.0 <= now - leapt <= _LEAP_SECONDS:

@@ -78,6 +78,14 @@ def test_base_document_is_kept_until_its_dependents_expire(store: Store) -> None
     assert store.document(b[1]) is None
 
 
+def test_history_that_was_never_pruned_is_protected_from_a_clock_jump_too() -> None:
+    with Store.open(None, now=START) as store:
+        store.add_report("a", START, verdict(FindingCode.HEALTHY), make_document(0))
+        store.add_report("a", START + 60, verdict(FindingCode.HEALTHY), make_document(1))
+        store.prune(START + 400 * DAY)
+        assert len(store.reports("a")) == 2
+
+
 def test_brief_clock_jump_prunes_nothing(store: Store) -> None:
     report_id = store.add_report("a", START, verdict(), b"{}")
     for minute in range(0, 59, 5):
