@@ -174,7 +174,8 @@ def patient_scrapes(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.fixture
 def instant_scrapes(patient_scrapes: None, monkeypatch: pytest.MonkeyPatch) -> None:
     """Run a command's scrapes in virtual time."""
-    for module in ("advisor.sources.metrics.scraping", "advisor.cli.analyzing.record"):
+    # The command comes first: imported after the other change, it would keep the virtual clock for all later tests.
+    for module in ("advisor.cli.analyzing.record", "advisor.sources.metrics.scraping"):
         monkeypatch.setattr(importlib.import_module(module), "Clock", FastClock)
 
 
