@@ -10,6 +10,7 @@ FROM ${COMPILER_IMAGE} AS wheels
 # A mirror to install from, where the usual index cannot be reached.
 ARG PIP_INDEX_URL
 # The time of everything that carries one; `make image` gives that of the last commit. Zip files have none before 1980.
+# For identical layers, add `--output type=image,rewrite-timestamp=true` (BuildKit) or `--timestamp=UNIX_TIME` (podman).
 ARG SOURCE_DATE_EPOCH=315532800
 ENV PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_ROOT_USER_ACTION=ignore PYTHONHASHSEED=0
 WORKDIR /src
