@@ -12,10 +12,9 @@ from pathlib import Path
 from random import Random
 
 from advisor.simulator.parameters import OperatorSettings, QueueKind, WorldParameters
-from advisor.simulator.queueing.handlers import LOW_PRIORITY
 from advisor.simulator.run_result import ControllerResult, RunResult
 from advisor.simulator.simulation import simulate
-from advisor.simulator.workload import Arrival, Existing, Restart, Workload, Writer
+from advisor.simulator.workload import Arrival, Existing, Workload, Writer
 
 _PAGE = Path(__file__).resolve().parent.parent / "docs" / "concepts.md"
 _STORY = re.compile(r"(<!-- story: ([a-z-]+) -->\n).*?(?=<!-- end of story -->)", re.DOTALL)
@@ -23,7 +22,6 @@ _STORY = re.compile(r"(<!-- story: ([a-z-]+) -->\n).*?(?=<!-- end of story -->)"
 _SEED = 1
 _CLUSTERS = 100
 _WORKERS = (1, 4, 16)
-_PRIORITY, _CLASSIC = QueueKind.PRIORITY, QueueKind.CLASSIC
 
 # Constant response times, so that only the queue has an effect; the API server handles a thousand requests a second.
 _WORLD = WorldParameters(
@@ -39,15 +37,7 @@ _WORLD = WorldParameters(
 # Reconciles that take time without a write, as in an operator that lacks CPU.
 _SLOW_SECONDS = 0.2
 _SLOW = replace(_WORLD, reconcile_seconds=_SLOW_SECONDS)
-
-
-def _arrivals(pace_seconds: float) -> Workload:
-    return Workload(
-        arrivals=tuple(Arrival(number * pace_seconds, f"team/cluster-{number:03}", 4) for number in range(_CLUSTERS))
-    )
-
-
-_AT_ONCE = _arrivals(0.0)
+_BURST = Workload(arrivals=tuple(Arrival(0.0, f"team/cluster-{number:03}", 4) for number in range(_CLUSTERS)))
 
 
 def page() -> str:
@@ -83,10 +73,6 @@ def _seconds(value: float) -> str:
     return f"{_figure(1000 * value)} ms" if 0.0 < value < 1.0 else f"{_figure(value)} s"
 
 
-def _wait(controller: ControllerResult) -> str:
-    return _seconds(controller.queue_wait_seconds_mean or 0.0)
-
-
 # Runs.
 
 
@@ -96,14 +82,14 @@ def _run(load: Workload, settings: OperatorSettings, world: WorldParameters = _W
 
 @cache
 def _burst(concurrency: int) -> RunResult:
-    settings = OperatorSettings(concurrency=concurrency, queue=_PRIORITY)
-    return _run(_AT_ONCE, settings)
+    settings = OperatorSettings(concurrency=concurrency, queue=QueueKind.PRIORITY)
+    return _run(_BURST, settings)
 
 
 @cache
 def _throttled(concurrency: int) -> RunResult:
     settings = OperatorSettings(concurrency=concurrency, qps=20.0, burst=20)
-    return _run(_AT_ONCE, settings)
+    return _run(_BURST, settings)
 
 
 def _main(result: RunResult) -> ControllerResult:
@@ -112,30 +98,16 @@ def _main(result: RunResult) -> ControllerResult:
     return found
 
 
-def _ready(result: RunResult) -> tuple[float, float, float]:
-    """Return the minimum, median and maximum time from a cluster's arrival to ready."""
-    ready = sorted(result.ready_seconds)
-    return ready[0], ready[len(ready) // 2], ready[-1]
+def _last_ready_seconds(result: RunResult) -> float:
+    """Return the longest time from a cluster's arrival to ready."""
+    return max(result.ready_seconds)
 
 
 def _reconciles(controller: ControllerResult) -> int:
     return sum(controller.reconciles.values())
 
 
-# A hundred clusters.
-
-
-def _burst_and_pace() -> str:
-    """Show when clusters are ready, by arrival pattern and number of workers."""
-    paced = _run(_arrivals(0.25), OperatorSettings())
-    assert _ready(paced)[2] < _ready(_burst(1))[0] / 5
-    assert _ready(_burst(4))[2] < _ready(_burst(1))[2] / 3
-    few, many = (_main(_burst(workers)).budget_seconds["client_limiter"] for workers in _WORKERS[1:])
-    assert few < many / 10, "with many workers Pods wait in the client"
-    runs = [(f"together, {workers} worker{'s' * (workers > 1)}", _burst(workers)) for workers in _WORKERS]
-    runs.append(("one every 250 ms, 1 worker", paced))
-    rows = [(name, *(_seconds(seconds) for seconds in _ready(result)), _wait(_main(result))) for name, result in runs]
-    return _table(("clusters arrive", "first ready after", "median", "last", "mean wait"), rows)
+# The examples.
 
 
 def _hot_key() -> str:
@@ -168,11 +140,12 @@ def _throttled_client() -> str:
         main = _main(result)
         waits = result.limiter_wait_seconds_mean or 0.0
         share = main.budget_seconds["client_limiter"] / sum(main.budget_seconds.values())
-        last, last_free = _ready(result)[2], _ready(free)[2]
+        last, last_free = _last_ready_seconds(result), _last_ready_seconds(free)
         reconcile = _seconds(main.reconcile_seconds_mean or 0.0)
         rows.append((str(workers), _seconds(last_free), _seconds(last), reconcile, _seconds(waits), f"{share:.0%}"))
-    assert _ready(_throttled(16))[2] > 0.9 * _ready(_throttled(1))[2], "16 workers are hardly faster than one"
-    assert _ready(_throttled(16))[2] > 5 * _ready(_burst(16))[2]
+    with_one, with_sixteen = _last_ready_seconds(_throttled(1)), _last_ready_seconds(_throttled(16))
+    assert with_sixteen > 0.9 * with_one, "16 workers are hardly faster than one"
+    assert with_sixteen > 5 * _last_ready_seconds(_burst(16))
     longest = max(totals.limiter_seconds / totals.attempts for totals in _throttled(1).requests)
     assert longest < 1.0 / _throttled(1).settings.qps, "one worker never waits for more than one token"
     header = (
@@ -186,40 +159,7 @@ def _throttled_client() -> str:
     return _table(header, rows)
 
 
-# After a restart.
-
-_UP_AT, _NEW_AT = 5, 6
-
-
-@cache
-def _restarted(queue: QueueKind) -> RunResult:
-    """Run an operator that has just started, with a hundred idle clusters and five new ones a second later."""
-    load = Workload(
-        existing=tuple(Existing(f"team/old-{number:03}", 4) for number in range(_CLUSTERS)),
-        arrivals=tuple(Arrival(_NEW_AT, f"team/new-{number}", 4) for number in range(5)),
-        restarts=(Restart(0.0, _UP_AT),),
-        duration_seconds=60.0,
-    )
-    return _run(load, OperatorSettings(queue=queue), _SLOW)
-
-
-def _restart_waits() -> str:
-    """Show the queue waits after a restart, with either queue."""
-    rows = []
-    for name, queue in (("priority (KubeRay 1.7)", _PRIORITY), ("classic (up to 1.6)", _CLASSIC)):
-        result = _restarted(queue)
-        waits = _main(result).queue_wait_seconds_by_priority
-        found = (waits.get(str(LOW_PRIORITY)), waits.get("0"), waits.get(""))
-        waited = ("-" if seconds is None else _seconds(seconds) for seconds in found)
-        rows.append((name, *waited, _seconds(_ready(result)[2])))
-    assert _ready(_restarted(_PRIORITY))[2] < _ready(_restarted(_CLASSIC))[2] / 2
-    header = ("queue", f"mean wait at {LOW_PRIORITY}", "at 0", "without priorities", "last new cluster ready after")
-    return _table(header, rows)
-
-
 STORIES: Mapping[str, Callable[[], str]] = {
-    "burst-and-pace": _burst_and_pace,
     "hot-key": _hot_key,
     "throttled-client": _throttled_client,
-    "restart-waits": _restart_waits,
 }

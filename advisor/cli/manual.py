@@ -51,12 +51,14 @@ _OLD_NAMES = {
 """Where the pages and folders are now that earlier builds name in messages and charts."""
 _OLD_SECTIONS = {
     "README#validation": "accuracy",
+    "concepts#a-burst-of-clusters": "concepts#write-conflicts",
     "forecast#how-much-more-can-my-operator-take": "tasks/before-the-first-burst",
     "incidents#the-cause": "incidents#phases",
     "incidents#when-a-change-began-the-phase": "incidents#phases",
     "incidents#where-the-time-went": "incidents#phases",
     "incidents#which-phases-send-a-notice": "incidents#phases",
     "lab#lab-results": "lab",
+    "pastes#whose-message-it-is": "pastes#what-is-read",
     "recommendation#a-rollout-is-its-own-trial": "tasks/apply-and-verify#whether-it-helped",
     "recommendation#a-webhook-that-is-full-only-at-the-peaks": "recommendation#the-api-servers-capacity",
     "recommendation#a-webhook-that-loses-replicas": "recommendation#limits-of-a-measured-capacity",
