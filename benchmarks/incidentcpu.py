@@ -1,8 +1,8 @@
-"""CPU time that an ongoing incident costs the service, beside the service of an earlier commit.
+"""CPU time that an ongoing incident costs the service.
 
-``python -m benchmarks.incidentcpu``. Both watch the same simulated operator at the same time, with their defaults and
-in real time, once through a sidecar and once by scraping. The incident has a backlog, slow writes, an operator that is
-down, a rollout and a drain. It takes a quarter of an hour.
+``python -m benchmarks.incidentcpu``. Two services watch the same simulated operator, with their defaults and in real
+time: one through a watcher, and one by scraping. The incident has a backlog, slow writes, an operator that is down, a
+rollout and a drain. It takes a quarter of an hour.
 """
 
 import os
@@ -22,16 +22,12 @@ from advisor.service.demo.demo_operator import DemoOperator, WatchIntervals
 from advisor.signals.samples.series_names import SELECTION
 from advisor.simulator.workload import Arrival, Restart, Slowdown, Workload
 from advisor.sources.files.workload_file import WorkloadFile
-from benchmarks.regret.earlier_advisor import extract_earlier
 from fakes.paths import ROOT
 from fakes.ports import free_ports
 from fakes.processes import Process
 from fakes.service.watching import NAME, ONE_WORKER, WORLD
 from lab.runner import PROGRAM
 
-_EARLIER: Final = "01e563f"
-"""The last commit at which an incident had one cause."""
-_TARGET_RATIO: Final = 1.5
 _SCRAPE_SECONDS: Final = 5.0
 _BEGIN_SECONDS: Final = 60
 _END_SECONDS: Final = 900
@@ -62,14 +58,13 @@ class _Service(NamedTuple):
 
 
 @contextmanager
-def _serve(source: Path, watched: str, folder: Path) -> Iterator[_Service]:
-    """Run the service of a source tree for one operator."""
+def _serve(watched: str, folder: Path) -> Iterator[_Service]:
+    """Run the service for one operator."""
     (port,) = free_ports(1)
     (config := folder / f"{port}.toml").write_text(f'[[operators]]\nname = "{NAME}"\n{watched}\n', encoding="utf-8")
     python, *main = PROGRAM
     options = (f"--config={config}", f"--listen-port={port}", f"--store-path={folder / f'{port}.db'}")
-    # Also the analyses' processes must not find the package in the working directory.
-    environ = {"PYTHONPATH": str(source), "PYTHONSAFEPATH": "1"}
+    environ = {"PYTHONPATH": str(ROOT)}
     environ["PYTHONDONTWRITEBYTECODE"] = ""  # the image has bytecode; without it, each analysis compiles the package
     process = Process("the service", (python, *main, "serve", *options), folder / f"{port}.log", environ)
     process.start()
@@ -88,10 +83,9 @@ def _play(operator: DemoOperator, sidecar: DemoSidecar, until: float) -> None:
 
 
 def main() -> None:
-    """Print the millicores of both services for each source, and their ratio."""
+    """Print the millicores of the service for each source."""
     with ExitStack() as stack:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
-        trees = (ROOT, extract_earlier(folder, _EARLIER))
         start = time.time()
         simulated = make_operator(
             WorkloadFile(_INCIDENT, WORLD, ONE_WORKER, 1), start, keeps_lines=True, has_details=True
@@ -102,19 +96,14 @@ def main() -> None:
         operator.serve()
         operator.go_live()
         sources = {"sidecar": f'sidecar.url = "{sidecar.url}"', "scrapes": f'scrape.urls = ["{operator.url}"]'}
-        pairs = {
-            name: [stack.enter_context(_serve(tree, watched, folder)) for tree in trees]
-            for name, watched in sources.items()
-        }
+        services = {name: stack.enter_context(_serve(watched, folder)) for name, watched in sources.items()}
         _play(operator, sidecar, start + _BEGIN_SECONDS)
-        before = {service: service.read_cpu_seconds() for pair in pairs.values() for service in pair}
+        before = {service: service.read_cpu_seconds() for service in services.values()}
         _play(operator, sidecar, start + _END_SECONDS)
         seconds = _END_SECONDS - _BEGIN_SECONDS
         used = {service: 1000.0 * (service.read_cpu_seconds() - began) / seconds for service, began in before.items()}
-        for name, (ours, theirs) in pairs.items():
-            print(f"{name}: {used[ours]:.1f} millicores ({ours.describe_work()})")
-            print(f"  {_EARLIER}: {used[theirs]:.1f} millicores ({theirs.describe_work()})")
-            print(f"  ratio {used[ours] / used[theirs]:.2f}; the target is {_TARGET_RATIO}")
+        for name, service in services.items():
+            print(f"{name}: {used[service]:.1f} millicores ({service.describe_work()})")
 
 
 if __name__ == "__main__":

@@ -40,7 +40,7 @@ def _measure(checkout: Path) -> float:
 def main() -> None:
     """Print the millicores of both checkouts, and their ratio."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks.quietcpu", description="Compare a quiet hour's CPU.")
-    parser.add_argument("checkout", type=Path, help="the baseline, as made by: git worktree add FOLDER b9a496c")
+    parser.add_argument("checkout", type=Path, help="the baseline, as made by: git worktree add FOLDER COMMIT")
     baseline = parser.parse_args().checkout.resolve()
     if not (baseline / "benchmarks" / "servicecpu.py").is_file():
         parser.error(f"{baseline} has no benchmarks/servicecpu.py")

@@ -39,7 +39,7 @@ def _measure_cpu_seconds(shift: Path, checkout: Path) -> float:
 def main() -> None:
     """Print the CPU time of both checkouts for each shift, and their ratio."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks.shiftcpu", description="Compare the watcher's CPU.")
-    parser.add_argument("checkout", type=Path, help="the baseline, as made by: git worktree add FOLDER 67f91d0")
+    parser.add_argument("checkout", type=Path, help="the baseline, as made by: git worktree add FOLDER COMMIT")
     parser.add_argument("shifts", type=Path, nargs="*", default=[_ROOT / "tests" / "data" / "shift"])
     options = parser.parse_args()
     baseline = options.checkout.resolve()

@@ -64,7 +64,7 @@ def _print_work(checkout: Path, url: str) -> None:
 def main() -> int:
     """Print each figure of both checkouts, with their ratio."""
     parser = argparse.ArgumentParser(prog="python -m benchmarks.submitters", description="Compare two watchers.")
-    parser.add_argument("checkout", type=Path, help="the baseline, as made by: git worktree add FOLDER 67f91d0")
+    parser.add_argument("checkout", type=Path, help="the baseline, as made by: git worktree add FOLDER COMMIT")
     parser.add_argument("--jobs", type=int, default=1000, help="the number of running RayJobs")
     options = parser.parse_args()
     baseline = options.checkout.resolve()

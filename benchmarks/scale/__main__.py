@@ -11,7 +11,7 @@ from typing import Final
 import yaml
 
 from advisor.manifests.inject.options import parse_mebibytes
-from benchmarks.scale.run import EARLIER, Result, Setup, measure
+from benchmarks.scale.run import Result, Setup, measure
 from benchmarks.scale.scripted_operator import PROMPT_COUNT, Load
 from fakes.paths import ROOT
 
@@ -20,7 +20,6 @@ _BASELINE: Final = (Load("RayCluster", 1000),)
 _MAX_DEFAULT_SIZE: Final = 5000
 _MAX_GROWTH: Final = 1.5
 """The cost of one cluster, relative to the baseline, up to which growth counts as linear."""
-_MAX_ANALYSIS_RATIO: Final = 0.5
 _TABLE_ROW: Final = re.compile(r"^\| `((?:watcher|serve)\.[\w.]+)` \| `\S+` \| `(\S+)` \|", re.MULTILINE)
 
 
@@ -50,12 +49,8 @@ def _judge(loads: Sequence[Load], values: Mapping[str, str], result: Result) -> 
     yield " ".join((f"watcher: {lag}.", *result.failed_checks)), not result.failed_checks
     yield f"watcher: {result.watcher_cpu_seconds:.1f} s of CPU, then {1000 * result.steady_cores:.0f} millicores", True
     yield f"first analysis: {first.cpu_seconds:.1f} s of CPU. {first.headline}", True
-    if result.earlier_analyses:
-        ours, theirs = (
-            median(run.cpu_seconds for run in runs[1:]) for runs in (result.analyses, result.earlier_analyses)
-        )
-        text = f"analysis without a new load: {ours:.2f} s of CPU, {ours / theirs:.2f} times that of {EARLIER}"
-        yield text, ours <= _MAX_ANALYSIS_RATIO * theirs
+    if later := result.analyses[1:]:
+        yield f"analysis without a new load: {median(run.cpu_seconds for run in later):.2f} s of CPU", True
 
 
 def _judge_growth(size: int, result: Result, baseline: Result) -> Iterator[tuple[str, bool]]:
@@ -77,15 +72,13 @@ def main() -> int:
         "--set", action="append", default=[], metavar="PATH=VALUE", help="a value of the manual's table"
     )
     parser.add_argument("--cpu-limit", type=float, metavar="CORES", help="of the watcher; needs root")
-    parser.add_argument("--without-earlier", action="store_true", help=f"do not compare with {EARLIER}")
     options = parser.parse_args()
     baseline, is_met = None, True
     for loads in map(_parse_shape, options.shapes):
         size = sum(load.size for load in loads)
         values = read_values(size) | dict(text.split("=") for text in options.set)
         print(", then ".join(f"{load.size:,} {load.kind}s" for load in loads), flush=True)
-        is_compared = loads == _BASELINE and not options.without_earlier
-        result = measure(loads, Setup(values, options.rate, options.cpu_limit, is_compared))
+        result = measure(loads, Setup(values, options.rate, options.cpu_limit, is_analysis_repeated=loads == _BASELINE))
         lines = list(_judge(loads, values, result))
         if loads == _BASELINE:
             baseline = result

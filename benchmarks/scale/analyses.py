@@ -1,4 +1,4 @@
-"""Analyses a watcher as the service does, each time in a new process; it runs with an earlier advisor too."""
+"""Analyses a watcher as the service does, each time in a new process."""
 
 import json
 import os
@@ -10,7 +10,7 @@ from advisor.analysis.options import Options
 from advisor.analysis.standing.collecting import Standing
 from advisor.service.background import run_in_worker
 from advisor.service.configuration.operators import OperatorSpec
-from advisor.service.scheduling.targets import AnalysisTask, analyse_task  # type: ignore[attr-defined]
+from advisor.service.scheduling.analysis_task import AnalysisTask, analyse_task
 from advisor.sources.specs import SidecarSpec
 
 _TIMEOUT_SECONDS = 120.0

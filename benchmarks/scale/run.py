@@ -14,7 +14,6 @@ import httpx
 import msgspec
 
 from advisor.delay.measure import CALM_SECONDS
-from benchmarks.regret.earlier_advisor import extract_earlier
 from benchmarks.scale.scripted_operator import NAMESPACE, Load, ScriptedOperator
 from benchmarks.scale.stand_in import StandIn
 from fakes.http.servers import Handler, answer, serving
@@ -28,13 +27,11 @@ from lab.cgroup import make_container
 from lab.runner import PROGRAM
 from lab.sidecar_run import read_footprint
 
-EARLIER: Final = "41a8d26"
-"""The commit whose analysis is the baseline of CPU time."""
 LEAD_SECONDS: Final = 6.0
 SETTLE_SECONDS: Final = 6.0
 _STEADY_SECONDS: Final = 12.0
 _TIMEOUT_SECONDS: Final = 120.0
-_COMPARED_ANALYSES: Final = 4
+_REPEATED_ANALYSIS_COUNT: Final = 4
 
 
 class Setup(NamedTuple):
@@ -43,7 +40,7 @@ class Setup(NamedTuple):
     values: Mapping[str, str]
     served_per_second: float
     cpu_limit_cores: float | None
-    is_compared: bool
+    is_analysis_repeated: bool
 
 
 class Analysis(msgspec.Struct):
@@ -68,7 +65,6 @@ class Result(NamedTuple):
     log_lag_seconds: float
     failed_checks: list[str]
     analyses: list[Analysis]
-    earlier_analyses: list[Analysis]
 
 
 class Program(NamedTuple):
@@ -102,11 +98,9 @@ def measure(loads: Sequence[Load], setup: Setup) -> Result:
         def total(name: str) -> int:
             return round(sum(number for _, number in metrics.get(f"kuberay_advisor_{name}", ())))
 
-        earlier = []
-        if setup.is_compared:  # a load is sized when its incident is over
+        if setup.is_analysis_repeated:  # a load is sized when its incident is over
             time.sleep(CALM_SECONDS - _STEADY_SECONDS)
-            earlier = _analyse(extract_earlier(Path(folder), EARLIER), watcher.url, _COMPARED_ANALYSES)
-        analyses = _analyse(ROOT, watcher.url, len(earlier) or 1)
+        analyses = _analyse(watcher.url, _REPEATED_ANALYSIS_COUNT if setup.is_analysis_repeated else 1)
         incidents = service.read("/api/v1/operators/kuberay/incidents").json()["incidents"]
         checks = watcher.read("/v1/checks").json()
         return Result(
@@ -120,13 +114,12 @@ def measure(loads: Sequence[Load], setup: Setup) -> Result:
             log_lag_seconds=total("sidecar_log_lag_seconds"),
             failed_checks=[f"{check['text']} {check['fix']}" for check in checks if check["outcome"] == "failed"],
             analyses=analyses,
-            earlier_analyses=earlier,
         )
 
 
-def _analyse(source: Path, url: str, count: int) -> list[Analysis]:
+def _analyse(url: str, count: int) -> list[Analysis]:
     command = (sys.executable, "-P", str(Path(__file__).with_name("analyses.py")), url, str(count))
-    return msgspec.json.Decoder(Analysis).decode_lines(run_command(command, environ={"PYTHONPATH": str(source)}))
+    return msgspec.json.Decoder(Analysis).decode_lines(run_command(command, environ={"PYTHONPATH": str(ROOT)}))
 
 
 def _start(stack: ExitStack, process: Process, port: int) -> Program:
