@@ -5,6 +5,7 @@ Run ``python -m scripts.generate_docs`` from the root of the repository; ``--che
 
 import argparse
 import ast
+import copy
 import inspect
 import math
 import sys
@@ -32,6 +33,12 @@ from scripts.writing import write_files
 ROOT = Path(__file__).resolve().parent.parent
 _REPORT_PAGE = ROOT / "docs" / "report.md"
 _HELP_WIDTH = 100
+_READ_LIKE_ANALYZE = ("mcp", "record", "whatif")
+"""Commands that share many input options with `analyze`. The page describes those options only once."""
+_COMMANDS_HEAD = """\
+# Command line
+
+This page has the options of every command, as `--help` shows them. See also the [exit codes](analyze.md#exit-codes)."""
 _SIDECAR_HEAD = """\
 # Watcher metrics
 
@@ -42,10 +49,9 @@ _REASONS_HEAD = """\
 # Reasons
 
 A [reason](report.md#reasons) is what Kubernetes, KubeRay or the operator states about a failure. Healthy starts show
-some of these for a while, so they count only after the time below, which depends on the message. Many messages have a
-more exact meaning, owner and fix than their kind. A Pod that no node fits usually counts after 20 s, but is no warning
-for its first ten minutes, since a node may be on its way, unless a node autoscaler has refused to add one.
-In a [paste](pastes.md#limits), most reasons count sooner.
+some reasons for a while, so a reason counts only after the time below, which depends on the message. A Pod that no node
+fits is no warning for its first ten minutes, since a node may be on its way, unless a node autoscaler has refused to
+add one. If the report names another owner or fix than this table, follow the report: it has read the exact message.
 
 The owner `workload` is the object's team. But a failure of the operator's own Pod is always the platform's. So is the
 same fault in three or more namespaces, also `quota-exceeded`. "The same" means that the messages are about the same
@@ -92,9 +98,8 @@ To change what counts as critical, set the [objective](incidents.md), not a thre
 service spells differently: `objective.delay = "30s"` instead of `objective.delay_seconds = 30`. The alerts that page
 follow the objective. Alerts about causes and the dashboards' colours always use the default thresholds.
 
-A watcher looks for [hot keys](findings/hot-key.md) with the default thresholds. If yours differ, the report has a note.
-
-These are the limits that may differ between platforms. Further constants in the code cannot be set."""
+A watcher looks for [hot keys](findings/hot-key.md) with the default thresholds. If yours differ, the report has a
+note."""
 _PROFILES_HEAD = """\
 # Built-in profiles
 
@@ -170,17 +175,26 @@ def _settings() -> str:
         first = (inspect.getdoc(section) or "").splitlines()[0]
         parts.append(f"## {field.name}\n\n{first}")
         rows = [
-            f"| `{name}` | {'unset' if default in (None, ()) else f'{default:g}'} | {reason} |"
+            f"| `{name}` | {_format_default(default)} | {reason} |"
             for name, default, reason in _documented_fields(section, getattr(Options(), field.name))
         ]
         parts.append("\n".join(("| name | default | what it is and why |", "| --- | --- | --- |", *rows)))
     return "\n\n".join(parts) + "\n"
 
 
+def _format_default(default: object) -> str:
+    if isinstance(default, bool):
+        return "true" if default else "false"
+    return "unset" if default in (None, ()) else f"{default:g}"
+
+
 def _documented_fields(
     section: type[msgspec.Struct], values: object
 ) -> Iterator[tuple[str, float | tuple[()] | None, str]]:
-    """Yield name, default and docstring of each field, from the source: attributes have no docstrings at run time."""
+    """Yield name, default and the first paragraph of the docstring of each field.
+
+    It reads the source, because attributes have no docstrings at run time.
+    """
     tree = ast.parse(inspect.getsource(section)).body[0]
     assert isinstance(tree, ast.ClassDef)
     names = {setting.name for setting in list_settings(section)}
@@ -188,12 +202,12 @@ def _documented_fields(
         if isinstance(field, ast.AnnAssign) and isinstance(field.target, ast.Name) and field.target.id in names:
             assert isinstance(text, ast.Expr)
             assert isinstance(text.value, ast.Constant)
-            reason = " ".join(str(text.value.value).split())
+            first_paragraph, _, _ = str(text.value.value).partition("\n\n")
+            reason = " ".join(first_paragraph.split())
             yield field.target.id, getattr(values, field.target.id), reason
 
 
 def _commands() -> str:
-    parts = ["# Command line", "The `--help` text of every command. See also the [exit codes](analyze.md#exit-codes)."]
     root = click.Context(
         cli,
         info_name="kuberay-advisor",
@@ -201,14 +215,25 @@ def _commands() -> str:
         max_content_width=_HELP_WIDTH,
         **cli.context_settings,
     )
-    subcommands = [
-        (name, click.Context(command, info_name=name, parent=root))
-        for name in cli.list_commands(root)
-        if (command := cli.get_command(root, name)) is not None
-    ]
-    for name, context in (("", root), *subcommands):
-        parts.append(f"## kuberay-advisor {name}".rstrip() + f"\n\n```\n{context.get_help()}\n```")
+    parts = [_COMMANDS_HEAD, f"## kuberay-advisor\n\n```\n{root.get_help()}\n```"]
+    commands = {name: command for name in cli.list_commands(root) if (command := cli.get_command(root, name))}
+    for name, command in commands.items():
+        shared = _find_shared_options(command, commands["analyze"], root) if name in _READ_LIKE_ANALYZE else []
+        shown = copy.copy(command)
+        shown.params = [parameter for parameter in command.params if parameter not in shared]
+        context = click.Context(shown, info_name=name, parent=root)
+        parts.append(f"## kuberay-advisor {name}\n\n```\n{context.get_help()}\n```")
+        if shared:
+            flags = ", ".join(f"`{max(option.opts, key=len)}`" for option in shared)
+            parts.append(f"It also has these options of [`analyze`](#kuberay-advisor-analyze): {flags}.")
     return "\n\n".join(parts) + "\n"
+
+
+def _find_shared_options(command: click.Command, other: click.Command, context: click.Context) -> list[click.Option]:
+    """Return the options of a command that the other command has too, with the same help."""
+    records = {parameter.get_help_record(context) for parameter in other.params} - {None}
+    options = (parameter for parameter in command.params if isinstance(parameter, click.Option))
+    return [option for option in options if option.get_help_record(context) in records]
 
 
 def _sidecar_metrics() -> str:

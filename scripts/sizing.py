@@ -80,8 +80,9 @@ Pods was not measured.
 
 {recorded}
 
-Four workers saturate such a small API server, and more gain nothing. Its capacity is 1 / `server_work_seconds`, which
-[`whatif --output json`](forecast.md) shows from two recordings with different concurrency.
+Four workers saturate such a small API server, and more gain nothing. To find `--api-writes-per-second` for your own
+server, give two recordings with different concurrency to [`whatif --output json`](forecast.md). The value is
+1 / `server_work_seconds`.
 
 ## Compared with KubeRay's benchmark
 
@@ -97,8 +98,6 @@ whose images had to be pulled, and the run time of all jobs to the row of 200.
 With thousands of running RayJobs, the forecast depends on the time of a dashboard call. That was not published, so the
 last column has a fitted value. The simulator also never lacks a node. The published results for 10,000 objects are
 inconsistent, and are left out.
-
-`make sizing` writes this page.
 """
 
 

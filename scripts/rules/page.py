@@ -1,14 +1,16 @@
 """Makes docs/alerts.md."""
 
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
 from advisor.diagnosis.findings import RULES
 from scripts.rules import ALERT_GROUPS, ALERTS, RECORDING_GROUPS, alerts_of, symptoms
 from scripts.rules.model import NEEDS, Alert, Record
-from scripts.rules.rendering import GUIDE, Settings, describe, fill_names
+from scripts.rules.rendering import GUIDE, Settings, fill_names
 
 _SETTINGS: Final = Settings()
+_USUAL_LABELS: Final = ("cluster", "namespace", "job")
 _PAGING: Final = Path(__file__).with_name("paging.md")
 
 _HEAD: Final = f"""\
@@ -26,8 +28,8 @@ selects by label (`release: ...`); add that label |
 | [`alertmanager-example.yaml`](../rules/alertmanager-example.yaml) | one notification for each operator, and \
 inhibitions for those who install all alerts |
 
-`make rules` writes them and this page from `scripts/rules`. The alerts that page follow
-[the objective](incidents.md); those about causes have the findings' thresholds, from [the settings](settings.md).
+The alerts that page follow [the objective](incidents.md). Those about causes use the default
+[thresholds](settings.md#thresholds) of the findings.
 
 ## Requirements
 
@@ -41,16 +43,15 @@ inhibitions for those who install all alerts |
   [KubeRay's own guide]({GUIDE}).
 - Runbooks name [web pages of the service](service.md#pages), such as Queues for `/queues/NAME`. If you do not run the
   service, use `kuberay-advisor analyze --verbose` instead.
-- Alerts about causes use `keep_firing_for`, which Prometheus has from 2.42 on. For an older one pass
-  `--no-keep-firing`, which `--classic-histograms` implies, or set the chart's `prometheusRule.keepFiring` to false;
-  they can then flap. The chart does so
-  itself for Google's Managed Prometheus. The alerts that page do not need it.
-- The operator's own metrics are sufficient. Alerts that need more say so, and never fire without it. KubeRay before 1.7
-  exposes neither request times nor limiter waits; `KubeRaySlowWritesOfUnknownCause` then covers both causes.
+- Alerts about causes use `keep_firing_for`, which Prometheus has from 2.42 on. For an older one, pass
+  `--no-keep-firing`, or set the chart's `prometheusRule.keepFiring` to false; these alerts can then flap. The chart
+  does so itself for Google's Managed Prometheus.
+- The operator's own metrics are sufficient, from KubeRay 1.3.1 on. Alerts that need more say so, and never fire without
+  it. KubeRay before 1.7 exposes neither request times nor limiter waits; `KubeRaySlowWritesOfUnknownCause` then covers
+  both causes.
 - Classic and native histograms (`scrape_native_histograms`) both work, and count once if Prometheus stores both. This
   needs `histogram_sum` and `histogram_count`, which Prometheus has from 2.40 on. VictoriaMetrics rejects them; write
   rules for it with `python -m scripts.rules --classic-histograms --out DIR`.
-- Recorded series keep the labels `cluster`, `namespace`, `job` and `controller`. Priorities are summed.
 - The evaluation interval is one minute. An operator with three controllers adds about {{series}} recorded series.
 
 ## Essential alerts
@@ -70,17 +71,26 @@ example's inhibitions. The chart's `prometheusRule.alerts` sets severity and `fo
 {{paging}}
 ## Findings and their alerts
 
-An alert covers a finding that metrics alone can prove. The analysis also uses log and objects.
-
-| finding | alerts | reason for no alert |
-| --- | --- | --- |
+| finding | alerts |
+| --- | --- |
 """
 
 _BETWEEN: Final = """
 ## Alerts
 
-Durations are the time for which the condition has to hold. "Muted by" lists the inhibitions in the example for
-Alertmanager.
+Each alert has its summary in bold, followed by its runbook. It has the labels `cluster`, `namespace` and `job`, unless
+its labels are listed. Most alerts about causes keep firing for 15 minutes after their condition has ended, so that a
+cause which comes and goes with the load is one ticket.
+"""
+
+_RECORDING_HEAD: Final = """
+## Recording rules
+
+You can use these series in your own queries. The first part of a name says what one series is about, such as one
+controller or one operator.
+
+| series | meaning |
+| --- | --- |
 """
 
 
@@ -95,7 +105,7 @@ def page() -> str:
     parts = [head, *_findings(), _BETWEEN]
     for group in ALERT_GROUPS:
         parts += [_alert(rule) for rule in group.rules if isinstance(rule, Alert)]
-    parts.append("\n## Recording rules\n\n| series | meaning |\n| --- | --- |\n")
+    parts.append(_RECORDING_HEAD)
     parts += [f"| `{record.name}` | {record.means} |\n" for record in records]
     return "".join(parts)
 
@@ -112,30 +122,39 @@ def _findings() -> list[str]:
     rows = []
     for rule in RULES:
         alerts = ", ".join(f"[`{alert.name}`](#{alert.name.lower()})" for alert in alerts_of(rule.code))
-        code, why = rule.code.value, rule.no_alert
-        rows.append(f"| [`{code}`](findings/{code}.md) | {alerts or 'none'} | {why} |\n")
+        code = rule.code.value
+        rows.append(f"| [`{code}`](findings/{code}.md) | {alerts or f'None. {rule.no_alert}'} |\n")
     return rows
 
 
 def _alert(alert: Alert) -> str:
-    findings = ", ".join(f"[`{code.value}`](findings/{code.value}.md)" for code in alert.findings)
-    muted = ", ".join(f"`{name}`" for name in alert.inhibited_by if name in ALERTS) or "nothing"
-    hold = "as [described above](#what-pages)" if alert in symptoms.GROUP.rules else f"after {alert.hold}"
-    keep_firing = alert.get_keep_firing()
-    ending = keep_firing and f" It ends {keep_firing} after its condition."
-    steps = "".join(f"\n| `{reason}` | {step} |" for reason, step in alert.next_steps)
-    table = steps and f"\n\n| reason | annotation `next_step` |\n| --- | --- |{steps}"
+    """Return an alert's section. It leaves out the description, which is a template for the notification."""
+    facts = "".join(f"- {fact}\n" for fact in _list_facts(alert))
     return f"""
 ### {alert.name}
 
-**{alert.summary}** {alert.severity.value}, {hold}.{ending}
+**{alert.summary}** {fill_names(alert.runbook)}
 
-{describe(alert)}
+{facts}"""
 
-**Runbook.** {fill_names(alert.runbook)}
 
-- finding: {findings if alert.findings else "none"}
-- needs: {NEEDS[alert.need]}
-- labels: {", ".join(f"`{name}`" for name in alert.labels) or "none"}
-- muted by: {muted}{table}
-"""
+def _list_facts(alert: Alert) -> Iterator[str]:
+    """Yield the severity, and whatever else differs from the usual alert."""
+    yield f"severity: {_describe_severity(alert)}"
+    if alert.findings:
+        yield "finding: " + ", ".join(f"[`{code.value}`](findings/{code.value}.md)" for code in alert.findings)
+    if alert.next_steps:
+        yield "`next_step`: the fix in [the table of reasons](reasons.md)"
+    if alert.need != "operator":
+        yield f"needs: {NEEDS[alert.need]}"
+    if alert.labels != _USUAL_LABELS:
+        yield "labels: " + (", ".join(f"`{name}`" for name in alert.labels) or "none")
+
+
+def _describe_severity(alert: Alert) -> str:
+    if alert in symptoms.GROUP.rules:
+        return f"{alert.severity.value}; see [what pages](#what-pages)"
+    text = f"{alert.severity.value}, after {alert.hold}"
+    if alert.essential is None or alert.essential is alert.severity:
+        return text
+    return f"{text}; {alert.essential.value} in the essential set"

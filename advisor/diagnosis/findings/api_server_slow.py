@@ -45,22 +45,15 @@ _PAGE = Page(
         "webhook or a distant server, is the same however many requests are in flight. Congestion grows with them."
     ),
     condition=(
-        "Request duration minus limiter wait, per write, is far above a healthy server's and takes most of the busy "
-        "worker time; or a significant share of the responses is 429. Without request durations the time per write is "
-        "inferred from the busy time of controllers that call nothing but the API server. It is congestion if PUT "
-        "requests take much longer in scrape intervals with many requests in flight than in those with few, or if the "
-        "server's priority and fairness queues hold the operator's requests. It is latency if they do not take "
-        "longer, or if status updates stay quick under the load. The times are the client's, the API server's own, or "
-        "those of Pods and RayClusters. Admission webhooks or a priority level are named if the server's series "
-        "give them 40% of the time of the operator's requests. A priority level is also named if its rejections fit "
-        "the operator's answers 429."
+        "Writes take far longer than at a healthy API server, and take most of the workers' busy time. Or a "
+        "significant share of the responses is 429. The report calls it congestion if writes get slower with more "
+        "requests in flight, or wait in the server's priority and fairness queues. It calls it latency if they do not. "
+        "With the API server's own metrics, it also names the admission webhook or priority level that takes the time."
     ),
     refuted_by=(
-        "The limiter's own wait, which the exported request duration contains; a CPU quota that stops this process, "
-        "which makes every request look longer than it is. A webhook or priority level is not named if the "
-        "operator's requests were too quick to have passed through it: the server's series cover all clients. They "
-        "have no resource, so every webhook that fits is named. The times of mutating webhooks add up, and of "
-        "validating ones the longest counts."
+        "Requests also look slow if they wait in the operator's own rate limiter, or if its CPU limit throttles the "
+        "operator. The API server's metrics cover all clients and do not name the resource. So if several webhooks "
+        "could have taken the time, the report names them all."
     ),
     what_to_do=(
         "Look at the API server and etcd: latency by verb and resource, priority and fairness, admission webhooks, "

@@ -42,12 +42,10 @@ _PAGE = Page(
         "ready and what each is seen to wait for; if all got ready, it names the phase that made a start slow."
     ),
     condition=(
-        "Each RayCluster is judged by how long it has been in its present phase, so any number of usual starts is no "
-        "finding. Workers were mostly idle, and one RayCluster has been in a phase for longer than usual: one minute "
-        "for a failure, for no Pod at all or for no answer of a scheduler, two minutes for containers that run but are "
-        "not ready, and ten minutes for a phase that can contain an image pull. The last two grow where whole starts "
-        "are seen to take longer. A wait for quota or for a node is never such a phase, and the number of unready "
-        "clusters in the operator's metrics shows no age. Or a stated reason says that a Pod or an object still waits."
+        "The workers are mostly idle, and a RayCluster has been in one phase of its start for longer than usual. That "
+        "is about one minute for a failure, two minutes for containers that run but are not ready, and ten minutes for "
+        "a phase that can contain an image pull. A wait for quota or for a node never counts as unusually long. The "
+        "finding is also made if a stated reason says that a Pod or an object still waits."
     ),
     refuted_by="A backlog or busy workers in the same time, or failed reconciles.",
     what_to_do=(

@@ -39,10 +39,9 @@ _PAGE = Page(
         "is busy, so queue wait and reconcile time rise as well."
     ),
     condition=(
-        "The share of busy worker time spent in the limiter, bounded by the limiter histogram, the API server's time "
-        "and CPU, is significant. Where the limiter histogram is not exposed (KubeRay before 1.7): throttling lines "
-        "in the log for a significant part of the time, or busy workers while Pods are created at exactly the rate "
-        "that QPS allows. Without an object timeline: slow writes, and enough POST requests to empty a bucket."
+        "The workers spend a significant share of their busy time in the limiter. KubeRay before 1.7 does not expose "
+        "that wait. There the advisor relies on indirect signs, such as throttling lines in the log, or Pods that are "
+        "created at exactly the rate that QPS allows."
     ),
     refuted_by=(
         "No wait in the limiter histogram; a limiter that is switched off; a request rate that stays below QPS. "

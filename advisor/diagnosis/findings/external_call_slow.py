@@ -50,9 +50,10 @@ _PAGE = Page(
         "API server is idle."
     ),
     condition=(
-        "The busy time of the controllers that make such calls cannot be explained by the API server, the limiter and "
-        "CPU together: what is left over is at least half of it. Or a reconcile of any controller hangs: it has run "
-        "for ten minutes and ten times as long as usual, and is not seen to create or delete objects."
+        "No metric times these calls. They are taken for the cause if the API server, the limiter and the CPU together "
+        "leave at least half of the workers' busy time unexplained. The finding is also made if a reconcile of any "
+        "controller hangs, which means that it has run for at least ten minutes and is not seen to create or delete "
+        "objects."
     ),
     refuted_by=(
         "Request durations that account for the time, a CPU quota that stops the process, or a client limiter that "

@@ -41,13 +41,10 @@ _PAGE = Page(
         "without progress, is reported here too, however little time it takes."
     ),
     condition=(
-        "In the log, one key has most of its controller's busy time in a minute and in the last 10 or 20 s, and either "
-        "keeps half a worker busy or comes more often than any timer. A watcher applies this rule with the default "
-        "thresholds, and the report says so if yours differ. No other key may wait for a worker. Or, without a "
-        "log, keys stay in the queue although workers are idle and one reconcile runs long. Or a controller's objects "
-        "are each reconciled every second or faster, for minutes and without creating anything, even if no key waits. "
-        "It begins and ends with the key's own load, and is critical only if the key's own Pods wait. "
-        "Another operator's log is read by the fields that controller-runtime adds to each line."
+        "The log shows that one object takes most of its controller's busy time, while no other object waits for a "
+        "worker. Without a log, the report cannot name the object. It then sees only that objects stay in the queue "
+        "although workers are idle, or that a controller reconciles its objects far more often than their timers "
+        "explain. The finding is critical only if the hot object's own Pods wait."
     ),
     refuted_by="Other keys waiting for a worker so long that it is noticed, or many keys that each come seldom.",
     what_to_do=(

@@ -38,10 +38,9 @@ _PAGE = Page(
         "back together after each period, which is 300 s for RayClusters."
     ),
     condition=(
-        "A start-up episode in which many keys wait at priority -100; restarts together with a queue that contains "
-        "nearly every object; waits with hardly a write, after a start or while all RayClusters are reconciled "
-        "together; a backlog although workers are partly idle, where the periodic load (objects / period) is most of "
-        "the reconciles; or a periodic load above the rate of reconciles although no key waits for a worker."
+        "After a start, the queue holds nearly every object, or many objects wait at priority -100. Or the periodic "
+        "resync causes most of the reconciles, and makes objects wait although the workers are idle in between. Or the "
+        "resync needs more reconciles than the controller runs."
     ),
     refuted_by="Writes or reconciles that only real changes explain; workers that are never idle between two resyncs.",
     what_to_do=(

@@ -32,14 +32,14 @@ _PAGE = Page(
         "second comes after the first of all others, so all clusters become ready late and together."
     ),
     condition=(
-        "True backlog, `workqueue_depth` summed over priorities minus `controller_runtime_active_workers`, is above "
-        "zero. At rest the queue never keeps an unlocked key while a worker is idle, so a true backlog proves that "
-        "all workers are busy. It is a warning when keys wait long enough to be noticed."
+        "More objects are in the queue (`workqueue_depth`) than reconciles are running "
+        "(`controller_runtime_active_workers`). Some of these objects must then wait for a worker. It is a warning "
+        "when they wait long enough to be noticed."
     ),
     refuted_by=(
-        "The workers' time goes into something that more workers would only share: the client limiter, a CPU quota, "
-        "a congested API server, one hot key, or retries of failures and of conflicts with another writer. It is not "
-        "reported for a start or a resync that drains by itself, nor while the figures leave a resync open."
+        "The workers' time goes into something that more workers would only share: the client limiter, a CPU quota, a "
+        "congested API server, one hot key, or retries of failures and of conflicts with another writer. A backlog "
+        "after a start or a resync is not reported here either, because it drains by itself."
     ),
     what_to_do=(
         "Raise `--reconcile-concurrency` with the QPS and CPU that it needs, and compare queue wait, error ratio and "

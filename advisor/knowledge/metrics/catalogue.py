@@ -137,11 +137,9 @@ _TITLES: Final[tuple[tuple[Family, str], ...]] = (
 _HEADER: Final = """\
 # Metrics
 
-These are the metrics that the advisor reads, with their meaning and common misreadings. "Since" is the first
-KubeRay release that exposes a metric, or "any" if it does not depend on the release. A missing series is treated as
-unknown, never as zero.
-
-`scripts/generate_docs.py` generates this page from the catalogue in `advisor/knowledge`.
+Look up here what a metric of the operator or its container means, and how it is often misread. "Since" is the first
+KubeRay release that exposes a metric, or "any" if it does not depend on the release. The advisor treats a missing
+series as unknown, never as zero.
 """
 
 _TABLE_HEAD: Final = (
@@ -165,7 +163,7 @@ def _render_family(title: str, members: Sequence[Metric]) -> str:
     lines = [f"## {title}", "", f"Exposed by: {exposers}.", "", *_TABLE_HEAD]
     lines.extend(_render_row(metric) for metric in members)
     bounds = [
-        f"- `{metric.name}`: {', '.join(f'{bound:g}' for bound in metric.buckets)}"
+        f"- `{metric.name}`: {', '.join(f'{bound:.10g}' for bound in metric.buckets)}"
         for metric in members
         if metric.buckets
     ]

@@ -107,6 +107,10 @@ def render_finding_page(rule: Rule) -> str:
     parts = [
         f"# {rule.code.value}",
         f"**{rule.title}.** {page.meaning}",
+        "## What to do",
+        page.what_to_do,
+        "## What not to do",
+        page.what_not_to_do,
         "## When it is found",
         page.condition,
     ]
@@ -115,10 +119,6 @@ def render_finding_page(rule: Rule) -> str:
     parts += [
         "## What would refute it",
         page.refuted_by,
-        "## What to do",
-        page.what_to_do,
-        "## What not to do",
-        page.what_not_to_do,
         "## Sources",
         page.rests_on,
     ]
