@@ -25,7 +25,7 @@ from advisor.reasons.kinds import PAGES
 from advisor.reasons.matching import list_patterns
 from advisor.report.documents.reference_text import profile_row, render_finding_page
 from advisor.sidecar.export.metric_families import EXPOSED, Exposed, Section
-from scripts import conformance, diagrams, licences, schemas, stories
+from scripts import conformance, diagrams, licences, schemas
 from scripts.dashboards import page as dashboards
 from scripts.rules import page as alerts
 from scripts.writing import write_files
@@ -56,8 +56,8 @@ add one. If the report names another owner or fix than this table, follow the re
 The owner `workload` is the object's team. But a failure of the operator's own Pod is always the platform's. So is the
 same fault in three or more namespaces, also `quota-exceeded`. "The same" means that the messages are about the same
 thing, such as one image or quotas of one name: three teams with three different wrong images each keep their own
-problem. [Waiting in a queue or for room in a pool](report.md#ordinary-waits) (`queued`, `unschedulable`) does not
-become the platform's in this way, and neither does a [loop](loops.md)."""
+problem. [Waiting in a queue or for room in a pool](incidents.md#waits-for-volcano-yunikorn-or-kueue)
+(`queued`, `unschedulable`) does not become the platform's in this way, and neither does a [loop](loops.md)."""
 _SETTINGS_HEAD = """\
 # Settings of an analysis
 
@@ -126,7 +126,6 @@ def pages() -> Iterator[tuple[str, str]]:
     yield "docs/reasons.md", _reasons()
     yield "docs/settings.md", _settings()
     yield "docs/cli.md", _commands()
-    yield "docs/concepts.md", stories.page()
     yield "docs/validation/conformance.md", conformance.page()
     yield "docs/sidecar-metrics.md", _sidecar_metrics()
     yield "docs/profiles.md", _profiles()
