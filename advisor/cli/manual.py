@@ -70,7 +70,6 @@ _OLD_SECTIONS = {
     "recommendation#a-webhook-that-loses-replicas": "recommendation#limits-of-a-measured-capacity",
     "recommendation#settings-that-were-lost": "incidents#what-to-do",
     "recommendation#trials": "recommendation#which-loads-count",
-    "recommendation#webhooks-that-refuse-pods": "recommendation#steps",
     "recommendation#what-it-costs": "analyze#query-cost",
     "recommendation#whether-to-restart-now": "tasks/jobs-are-late-now#whether-to-restart-now",
     "recommendation#which-creations-are-pods": "recommendation#limits-of-a-measured-capacity",
