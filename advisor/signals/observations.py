@@ -25,7 +25,7 @@ from advisor.model.inputs.work import HotKeyLimits, Key
 from advisor.model.reason import Loop
 from advisor.model.report import Timeline
 from advisor.model.server_failures import LevelRejections, UncheckedCalls
-from advisor.model.setting_table import SettingName
+from advisor.model.setting_table import SETTINGS, SettingName
 from advisor.model.signal import Quality, Signal, Unit, Window
 from advisor.model.signals import UNSTATED, Episode, EpisodeKind, KeyLoad
 from advisor.model.start import ClusterStart
@@ -368,10 +368,12 @@ class Observations:
         )
         return fill_cpu_limit(apply_pod_values(settings, pod.values), self._stated_cpu_limit)
 
-    def find_memory_limit(self, pod: str, time: float) -> float | None:
-        """Return the bytes that one Pod of the operator could use at a time; None if that is unknown."""
-        watched = self.pod_settings.read_pod(pod, time).values.get(SettingName.MEMORY)
-        return watched or self.container.get_pod_limit("memory", pod, max(time, self.all_scrapes[0]))
+    def find_pod_limit(self, setting: SettingName, pod: str, time: float) -> float | None:
+        """Return the CPU or memory limit that one Pod of the operator had at a time; None if that is unknown."""
+        watched = self.pod_settings.read_pod(pod, time).values.get(setting)
+        if watched is not None:
+            return watched
+        return self.container.get_pod_limit(SETTINGS[setting].resource, pod, max(time, self.all_scrapes[0]))
 
     def with_cpu_limit(self, limit: Setting) -> "Observations":
         """Return the observations with a CPU limit for the times in which they show none."""

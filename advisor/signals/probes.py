@@ -32,10 +32,15 @@ def measure_probes(observed: Observations, whole: OperatorSignals) -> tuple[Prob
     """Return the figures of each kill loop, and then those of the quiet operator now, if there are any."""
     loops = (harm for harm in observed.list_harms() if harm.kind == KILLED)
     figures = [_measure_loop(observed, kills) for kills in loops if kills.until >= observed.all_scrapes[0]]
-    quiet_seconds = _measure_quiet_answer(observed, whole)
-    if quiet_seconds is not None:
-        figures.append(_make_figures(observed, whole, quiet_seconds))
+    present = measure_present_probe(observed, whole)
+    if present.answer_seconds is not None:
+        figures.append(present)
     return tuple(figures)
+
+
+def measure_present_probe(observed: Observations, whole: OperatorSignals) -> ProbeFigures:
+    """Return the present figures. They have the time of an answer only after enough scrapes of a quiet operator."""
+    return _make_figures(observed, whole, _measure_quiet_answer(observed, whole))
 
 
 def _measure_loop(observed: Observations, kills: Harm) -> ProbeFigures:
@@ -59,12 +64,16 @@ def _find_limit_of_kills(observed: Observations, signals: OperatorSignals, kills
         changed = resize.settings[0]
         if changed.setting == SettingName.CPU and max(kills.since, last_start) < resize.time <= kills.until:
             return float(changed.before)
+    # The settings in the time of the loop are unknown without an answered scrape, and may be those of a successor.
+    pod_limit_cores = observed.find_pod_limit(SettingName.CPU, kills.name, kills.until) if kills.name else None
+    if pod_limit_cores is not None:
+        return pod_limit_cores
     limit = signals.settings.cpu_limit_cores
     return None if limit.source is SettingSource.STATED and not kills.is_ongoing else limit.value
 
 
 def _make_figures(observed: Observations, signals: OperatorSignals, answer_seconds: float | None) -> ProbeFigures:
-    counts = {kind: count.or_else(0.0) for kind, count in signals.demand.objects.items()}
+    counts = _count_objects(observed, signals)
     return ProbeFigures(
         time=signals.window.end,
         timeout_seconds=observed.metrics_probe_seconds,
@@ -75,6 +84,16 @@ def _make_figures(observed: Observations, signals: OperatorSignals, answer_secon
         object_count=round(sum(counts.values())),
         is_kuberay=signals.profile.is_kuberay,
     )
+
+
+def _count_objects(observed: Observations, signals: OperatorSignals) -> dict[str, float]:
+    """Return the Ray objects of each kind in a window. If it has no answered scrape, the one before it counts."""
+    window = signals.window
+    answered = select_scrapes(observed.answered_scrapes, Window(0.0, window.end))
+    objects = signals.demand.objects
+    if answered and answered[-1] < window.start:
+        objects = observed.signals(Window(answered[-1], window.end)).demand.objects | objects
+    return {kind: count.or_else(0.0) for kind, count in objects.items()}
 
 
 def _measure_quiet_answer(observed: Observations, whole: OperatorSignals) -> float | None:

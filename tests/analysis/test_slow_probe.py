@@ -3,7 +3,6 @@
 from contextlib import closing
 
 import pytest
-from msgspec.structs import replace
 
 from advisor.analysis import load_source
 from advisor.analysis.comparing.change_history import ChangeHistory
@@ -186,11 +185,10 @@ def test_warning_and_kills_each_get_one_notice_with_the_patch():
     assert ["500m" in notice.patch for notice in notices if notice.kind == "recommendation"] == [True, True]
 
 
-def test_limit_that_becomes_known_during_the_kills_is_no_new_recommendation():
-    killed = analyse(kills=LAST_KILLS)
-    unscraped = replace(killed.recommendation.slow_probe, limit_cores=None)
-    previous = replace(killed, recommendation=replace(killed.recommendation, slow_probe=unscraped))
-    assert analyse(previous, day=1, kills=LAST_KILLS).recommendation.revision == killed.recommendation.revision
+def test_kills_that_have_ended_are_remembered_for_longer_than_the_risk_that_follows_them():
+    after_kills = analyse(jobs=3000, kills=(100, 160, 220))
+    assert after_kills.ongoing_incident is None
+    assert get_asked_cores(analyse(after_kills, day=6, answer_seconds=0.2)) == 0.5
 
 
 @pytest.mark.parametrize(

@@ -13,9 +13,12 @@ from prometheus_client import CollectorRegistry
 
 from advisor.analysis.inputs.loading import load_source
 from advisor.model.inputs.source_data import Setup
+from advisor.model.signal import Window
 from advisor.sidecar.embedded.operator_pods import OperatorPods
+from advisor.sidecar.export.collected_data import CollectedData
 from advisor.sidecar.export.server import HeldData, ServedData, Server
 from advisor.sidecar.scraper import Scraper
+from advisor.sidecar.shadow.observer import ObserverSettings
 from advisor.signals.samples.series_names import SELECTION
 from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.sources.kubernetes.kinds import OPERATOR_PODS
@@ -31,6 +34,7 @@ from fakes.waiting import until
 from tests.served import get
 from tests.sidecar import server_requests
 from tests.sidecar.scrape_listener import Listener
+from tests.signals.builders import observations
 
 LEASE = 'leader_election_master_status{name="ray-operator-leader"}'
 ANSWERS = {
@@ -185,6 +189,15 @@ def test_pod_shows_its_settings_and_guesses_none(image: str, args: tuple[str, ..
     put(pods, make_pod("a", 8080, *args, image=image))
     (view,) = pods.view()
     assert (view.version, view.values) == (image.removeprefix("v").partition("@")[0], values | LIMITS)
+
+
+def test_recording_has_the_limits_of_a_pod_that_has_never_answered() -> None:
+    data = CollectedData(ObserverSettings(), since=50.0)
+    put(data.pods, make_pod("a", 8080))
+    data.add_failed_scrape(100.0)
+    held = data.held(lambda: 5.0, get_outage_time=lambda: 103.0)
+    observed = observations(held.series(), setup=held.setup())
+    assert observed.settings(Window(50.0, 103.0)).cpu_limit_cores.value == 0.5
 
 
 def test_setup_is_that_of_the_followed_pod_or_of_all() -> None:

@@ -38,8 +38,10 @@ from advisor.model.advice import (
     KEPT_DAYS,
     Advice,
     HardLoad,
+    MemoryKill,
     Recommendation,
     RecommendationState,
+    SlowProbe,
     Status,
 )
 from advisor.model.inputs.change import format_changed
@@ -48,6 +50,8 @@ from advisor.model.setting_table import SettingName
 from advisor.model.setting_values import SettingValues
 
 _WOULD_MISS: Final = "A forecast showed that a load which has come before would miss the objective."
+_KILLED_BY_PROBE: Final = "The operator was killed again and again while /metrics was too slow for its liveness probe."
+_NEAR_PROBE_TIMEOUT: Final = "The page /metrics has become nearly too slow for the operator's liveness probe."
 _NEVER_MISSED: Final = "No load has missed the objective."
 """The reason of a recommendation for which `_find_origin` finds no event, such as a late load or a backlog.
 `_keep_revision` recognises this text in the stored previous recommendation, so new wording would not match the reports
@@ -62,6 +66,14 @@ class Proposal(NamedTuple):
     choice: Choice  # it has forecasts only if they are for the values of `advice`
     readiness: Readiness | None = None
     preparation: Advice | None = None
+
+
+class _Danger(NamedTuple):
+    """A limit that is too low for the operator to stay alive. A further kill at that limit is the same danger."""
+
+    setting: SettingName
+    limit: float | None  # in the setting's unit; None if it is unknown
+    has_killed: bool
 
 
 def make_recommendation(proposal: Proposal, needed: SettingValues, inputs: AdviceInputs) -> Recommendation:
@@ -126,12 +138,13 @@ def assign_revision(new: Recommendation, previous: Recommendation | None, inputs
     - The recommendation needs values and has settings to change, or it withdraws values that the user has not applied.
 
     So the revision stays if the user has applied the values, and if values that no load needs are offered or no longer
-    offered. It also stays if both recommendations need values and ask for exactly the same changes. A new memory limit
-    counts only after the first kill at the present limit, and so does more CPU for a slow liveness probe.
+    offered. It also stays if both recommendations need values and ask for exactly the same changes.
+
+    A limit at which the operator is killed, or nearly so, needs no load. The revision rises once for each `_Danger`.
 
     Without a `previous` recommendation, the revision is 1 if values are needed and have to be set, and otherwise 0.
     """
-    if why := _describe_new_kill(new, previous, inputs) or _describe_new_probe(new, previous, inputs):
+    if why := _describe_new_danger(new, previous, inputs):
         revision = 1 if previous is None else previous.revision + 1
         return replace(new, revision=revision, since=inputs.findings.window.end, why=why)
 
@@ -155,28 +168,26 @@ def assign_revision(new: Recommendation, previous: Recommendation | None, inputs
     return replace(new, revision=previous.revision + 1, since=inputs.findings.window.end, why=why)
 
 
-def _describe_new_kill(new: Recommendation, previous: Recommendation | None, inputs: AdviceInputs) -> str:
-    """Describe the kill for which more memory is recommended; "" if the user has heard of one at the same limit."""
-    kill = inputs.unanswered_kill
-    if kill is None or not new.advice.memory_bytes.moves:
-        return ""
-    known = None if previous is None else previous.memory_kill
-    if known is not None and known.limit_bytes == kill.limit_bytes:
-        return ""
-    return f"The operator was killed for exceeding its memory limit at {format_time(kill.time)}."
+def _describe_new_danger(new: Recommendation, previous: Recommendation | None, inputs: AdviceInputs) -> str:
+    """Describe the danger against which a higher limit is recommended; "" if the user has already heard of it."""
+    known = {} if previous is None else _describe_dangers(previous.memory_kill, previous.slow_probe)
+    knobs = dict(new.advice.knobs())
+    for danger, description in _describe_dangers(inputs.unanswered_kill, inputs.unanswered_probe).items():
+        if knobs[danger.setting].moves and danger not in known:
+            return description
+    return ""
 
 
-def _describe_new_probe(new: Recommendation, previous: Recommendation | None, inputs: AdviceInputs) -> str:
-    """Describe the slow probe for which more CPU is recommended; "" if the user has heard that at the same limit."""
-    probe = inputs.unanswered_probe
-    if probe is None or not new.advice.cpu_cores.moves:
-        return ""
-    known = None if previous is None else previous.slow_probe
-    if known is not None and known.has_killed == probe.has_killed and known.limit_cores in (None, probe.limit_cores):
-        return ""
-    if probe.has_killed:
-        return "The operator was killed again and again while /metrics was too slow for its liveness probe."
-    return "The page /metrics has become nearly too slow for the operator's liveness probe."
+def _describe_dangers(kill: MemoryKill | None, probe: SlowProbe | None) -> dict[_Danger, str]:
+    """Return a sentence for each danger, the one for memory first."""
+    descriptions = {}
+    if kill is not None:
+        danger = _Danger(SettingName.MEMORY, kill.limit_bytes, has_killed=True)
+        descriptions[danger] = f"The operator was killed for exceeding its memory limit at {format_time(kill.time)}."
+    if probe is not None:
+        danger = _Danger(SettingName.CPU, probe.limit_cores, probe.has_killed)
+        descriptions[danger] = _KILLED_BY_PROBE if probe.has_killed else _NEAR_PROBE_TIMEOUT
+    return descriptions
 
 
 def _keep_revision(new: Recommendation, previous: Recommendation) -> Recommendation:

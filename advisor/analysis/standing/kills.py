@@ -10,6 +10,7 @@ from typing import Final, TypeVar
 
 from advisor.model.advice import MemoryKill, SlowProbe
 from advisor.model.reason import Reason, ReasonKind
+from advisor.model.setting_table import SettingName
 from advisor.signals.observations import Observations
 
 _KEPT_SECONDS: Final = timedelta(days=7).total_seconds()
@@ -23,7 +24,8 @@ def follow_memory_kill(
     earlier: MemoryKill | None, reasons: Iterable[Reason], observed: Observations, now: float
 ) -> MemoryKill | None:
     """Return the latest kill at a known limit; None if there was none within `_KEPT_SECONDS`."""
-    return _keep_latest(earlier, _list_memory_kills(reasons, observed), now)
+    kept = [] if earlier is None else [earlier]
+    return _find_latest([*kept, *_list_memory_kills(reasons, observed)], now)
 
 
 def follow_slow_probe(earlier: SlowProbe | None, found: Iterable[SlowProbe], now: float) -> SlowProbe | None:
@@ -31,19 +33,20 @@ def follow_slow_probe(earlier: SlowProbe | None, found: Iterable[SlowProbe], now
 
     Nothing could show that an unknown limit has risen, so a probe at such a limit counts only while it is seen.
     """
-    kept = earlier if earlier is not None and earlier.limit_cores is not None else None
-    current = (probe for probe in found if probe.limit_cores is not None or probe.time >= now)
-    latest = _keep_latest(kept, current, now)
-    if latest is None or latest.has_killed:
-        return latest
-    if kept is not None and kept.has_killed and kept.limit_cores == latest.limit_cores:
-        return _keep_latest(kept, (), now) or latest  # a risk does not shorten the memory of a kill
+    kept = [] if earlier is None or earlier.limit_cores is None else [earlier]
+    probes = [*kept, *(probe for probe in found if probe.limit_cores is not None or probe.time >= now)]
+    latest = _find_latest(probes, now)
+    if latest is None:
+        return None
+    # A risk does not shorten the memory of a kill at the same limit.
+    kills = (probe for probe in probes if probe.has_killed and probe.limit_cores == latest.limit_cores)
+    if (kill := _find_latest(kills, now)) is not None:
+        return kill
     return latest if now - latest.time < _RISK_KEPT_SECONDS else None
 
 
-def _keep_latest(earlier: _Kill | None, found: Iterable[_Kill], now: float) -> _Kill | None:
-    # Of two records of one kill, the earlier one stays: the Pod may have been resized since.
-    kills: list[_Kill] = [*found] if earlier is None else [earlier, *found]
+def _find_latest(kills: Iterable[_Kill], now: float) -> _Kill | None:
+    # Of two records of one kill, the first one stays: the Pod may have been resized since.
     recent = (kill for kill in kills if now - kill.time < _KEPT_SECONDS)
     return max(recent, key=lambda kill: kill.time, default=None)
 
@@ -54,6 +57,6 @@ def _list_memory_kills(reasons: Iterable[Reason], observed: Observations) -> Ite
             continue
         time = datetime.fromisoformat(reason.last_seen).timestamp()
         pods = (name.rpartition("/")[2] for name in reason.objects)
-        limits = [limit for pod in pods if (limit := observed.find_memory_limit(pod, time))]
+        limits = [limit for pod in pods if (limit := observed.find_pod_limit(SettingName.MEMORY, pod, time))]
         if limits:
             yield MemoryKill(time=time, limit_bytes=max(limits))

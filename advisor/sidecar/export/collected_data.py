@@ -1,7 +1,8 @@
 """The sidecar's data about the operator: recent history, and the state derived from it."""
 
 import threading
-from collections.abc import Callable, Collection, Iterable
+from array import array
+from collections.abc import Callable, Collection, Iterable, Sequence
 
 import msgspec
 
@@ -259,7 +260,17 @@ class CollectedData:
         end = outage_time or (self._ring.span() or (0.0, 0.0))[1]
         server = self.server_samples.series() if self._ring.span() else []
         failures = self.blind_times.list_series(end - self._bounds.seconds, end)
-        return [*self._ring.series(), *server, *failures, *self.scrape_durations.series()]
+        scraped = self._ring.series()
+        if failures and not scraped:
+            scraped = self._list_pod_series(failures[0].times)
+        return [*scraped, *server, *failures, *self.scrape_durations.series()]
+
+    def _list_pod_series(self, times: Sequence[float]) -> list[Series]:
+        """Return the present settings of the operator's Pods at some times, in place of those of answered scrapes."""
+        return [
+            Series(sample.name, dict(sample.labels), array("d", times), array("d", [sample.value] * len(times)))
+            for sample in list_pod_samples(self.pods.view())
+        ]
 
     def _get_span(self, outage_time: float | None) -> tuple[float, float] | None:
         """Return start and end of the recording; None before the first scrape."""
