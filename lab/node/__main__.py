@@ -141,6 +141,8 @@ def installation_command(names: tuple[str, ...], out: Path) -> None:
 def probes(arguments: tuple[str, ...]) -> None:
     """Add finished jobs until the operator's probe kills it; python -m lab.node.probes --help has the arguments."""
     node = open_node()
+    if node.find_pid() is not None:
+        _say("this trial removes KubeRay and leaves thousands of RayJobs; restart the node before you use it again")
     images = list_images(build_programs(_say))
     build_images([images[name] for name in ("base", "compiler", RELEASE)], _say)
     with contextlib.ExitStack() as stack:

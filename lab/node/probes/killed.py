@@ -56,7 +56,7 @@ def _install(node: Node, hook: Hook) -> None:
 
 
 def _ask_command_and_service(platform: Platform, out: Path, say: Callable[[str], None]) -> list[str]:
-    """Call this at the second kill. It returns after `MAX_ANSWER_SECONDS`, or when the command has ended."""
+    """Call this at the second kill. It returns when `MAX_ANSWER_SECONDS` have passed and the commands have ended."""
     node = platform.node
     begin = time.monotonic()
     answer_seconds: dict[str, float] = {}
