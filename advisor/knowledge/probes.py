@@ -16,6 +16,8 @@ MAX_USEFUL_CORES: Final = 1.0
 """One goroutine collects the series of all RayJobs, so a higher limit hardly makes the page quicker."""
 RISKY_TIMEOUT_SHARE: Final = 0.45
 """A probe that meets a scrape takes twice as long, so probes begin to fail at about half of their timeout."""
+SCRAPE_SPREAD: Final = 4.0
+"""Single scrapes of one page differ by up to this factor, as measured on the lab's node."""
 MAX_QUIET_CPU_SHARE: Final = 0.8
 """An operator that uses more of its limit is throttled by its work, which a burst does at any size of the page."""
 _CPU_SECONDS_PER_OBJECT: Final = 0.07 / 1500

@@ -57,7 +57,8 @@ def put_deployment(
 ) -> None:
     spec = {"containers": [make_container(*args, **more.pop("container", {}))], **more}
     deployment = {"replicas": replicas, "selector": {"matchLabels": _LABELS}, "template": {"spec": spec}}
-    body = raw("Deployment", "kuberay-operator", namespace=namespace, labels=_LABELS, **metadata or {})
+    own_metadata: dict[str, Any] = {"labels": _LABELS, **(metadata or {})}
+    body = raw("Deployment", "kuberay-operator", namespace=namespace, **own_metadata)
     api.put(body | {"spec": deployment, "status": status or {}})
 
 

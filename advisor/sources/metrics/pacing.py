@@ -11,6 +11,7 @@ import math
 from dataclasses import dataclass, replace
 from typing import Final
 
+from advisor.knowledge.defaults import CHART_CPU_LIMIT_CORES
 from advisor.knowledge.probes import MAX_QUIET_CPU_SHARE
 from advisor.signals.samples.series_names import SCRAPE_DURATION
 from advisor.sources.metrics.exposition_parser import Exposition, Sample
@@ -27,6 +28,8 @@ _MAX_FIRST_PRICE_SECONDS: Final = 10.0
 """The first answer costs at most the budget of this time. It may have met a probe, and only a second one can tell."""
 _DOUBLING_SECONDS: Final = 600.0
 """The known cost per byte doubles in this time unless a scrape confirms it, since the page's content changes."""
+_UNLIMITED_CORES: Final = 1.0
+"""An operator without a CPU limit is taken for one with this limit."""
 _PROCESS_CPU: Final = "process_cpu_seconds_total"
 
 
@@ -42,8 +45,8 @@ class PacingRules:
     """Interval of cheap scrapes; short enough to show bursts."""
     longest_seconds: float = 60.0
     """Limit of the interval for expensive scrapes."""
-    cpu_limit_cores: float = 0.1
-    """The operator's CPU limit; KubeRay's chart sets 100m."""
+    cpu_limit_cores: float = CHART_CPU_LIMIT_CORES
+    """The operator's CPU limit."""
     cpu_share: float = 0.1
     """Share of that limit that the scrapes of one reader may use."""
 
@@ -167,9 +170,9 @@ class ScrapePacer:
         """Whether scrapes at the default interval cost too much."""
         return self.interval_seconds > self._rules.default_seconds
 
-    def set_cpu_limit(self, cores: float) -> None:
-        """Replace the operator's CPU limit."""
-        self._rules = replace(self._rules, cpu_limit_cores=cores)
+    def set_cpu_limit(self, cores: float | None) -> None:
+        """Replace the operator's CPU limit; None or 0 if it has none."""
+        self._rules = replace(self._rules, cpu_limit_cores=cores or _UNLIMITED_CORES)
 
     def charge(self, attempt: ScrapeAttempt) -> None:
         """Pay for a scrape, and set the interval until the next."""

@@ -414,7 +414,7 @@ class ScrapeSource:
 
     def series(self, selection: Selection) -> SeriesStore:
         """Scrape, and return the selected samples; an InputNotFoundError if no scrape succeeds."""
-        collected = _CollectedSamples()
+        collected = CollectedSamples()
         scraping = Scraping(
             self._endpoints, self._access, self._plan, selection, reporter=self._reporter, clock=self._clock
         )
@@ -440,7 +440,7 @@ class ScrapeSource:
         return Setup(start=start, end=end)
 
 
-class _CollectedSamples:
+class CollectedSamples:
     """Samples of all scrapes, by series."""
 
     def __init__(self) -> None:

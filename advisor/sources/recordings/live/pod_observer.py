@@ -25,8 +25,6 @@ _CONTAINER_SECONDS: Final = 10.0
 _PUNCTUAL_SHARE: Final = 0.05
 _MIN_PAUSE_SHARE: Final = 0.25
 """Shares of the interval; the second is the larger, so that two scrapes never get the same time."""
-_UNLIMITED_CORES: Final = 1.0
-"""The pacer takes an operator without a CPU limit for one with this limit."""
 
 
 class Scrape(NamedTuple):
@@ -127,7 +125,7 @@ class PodObserver:
     def _scrape_once(self, schedule: ScrapeSchedule, metrics: PodMetrics, pacer: ScrapePacer) -> Scrape:
         at, answer = metrics.scrape()
         attempt, operator, name = metrics.last_attempt, self._apply_pod_limits(), self.pod.name
-        pacer.set_cpu_limit(operator.limits.get("cpu") or _UNLIMITED_CORES)
+        pacer.set_cpu_limit(operator.limits.get("cpu"))
         pacer.charge(attempt)
         exposition = metrics.take_container_samples()
         if answer is not None:
