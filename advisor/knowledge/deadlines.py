@@ -20,6 +20,9 @@ SUBMITTER_MODES: Final = ("", "K8sJobMode", "SidecarMode")
 """The values of spec.submissionMode with which a RayJob has a submitter. K8sJobMode is the default."""
 SUBMITTER_CONTAINER: Final = "ray-job-submitter"
 """In SidecarMode, this container of the head Pod is the submitter."""
+FAILED_STATES: Final = ("Failed", "Retrying")
+"""The values of status.jobDeploymentStatus after a failed attempt. Beside them, the status.jobStatus FAILED may be
+KubeRay's own word for a passed deadline, and not Ray's."""
 _STEADY_POLLS_RELEASE: Final = (1, 7)
 
 

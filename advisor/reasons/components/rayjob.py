@@ -109,7 +109,7 @@ _PATTERNS: Final = {
         _make_deadline(on=r"status (?:PreRunning)?DeadlineExceeded"),
         _make_unread_result(SUBMITTER_DEADLINE.message_start, on="status .*"),
         _make_unread_result(r"^The RayJob has passed the submitterFinishedTimeout", on="log "),
-        _make_deadline(r"^The RayJob has passed the", on="log "),
+        _make_deadline(r"^The RayJob has passed the", on="(?:log|status) "),
         _make_check_timeout("Job status checks have been failing since"),
         _make_check_timeout(),
         _make_failure(

@@ -31,11 +31,15 @@ _LOG_ENDS_EARLY: Final = JobOutcome(
 def find_job_outcome(changes: Sequence[ObjectChange], lines: Sequence[tuple[str, ObjectId]]) -> JobOutcome:
     """Return what the pasted objects, or else the other lines, show about a job's end."""
     reasons = {stated.reason for change in changes for stated in change.statements}
-    if reasons.intersection(FAILED_IN_RAY_REASONS) or states_program_exit(lines):
+    jobs = list_unexplained_failures(changes)
+    # Ray's word about one job says nothing about the others, but a loose line may be about the only one.
+    is_in_status = not jobs and not reasons.isdisjoint(FAILED_IN_RAY_REASONS)
+    is_in_line = len(jobs) <= 1 and states_program_exit(lines)
+    if is_in_status or is_in_line:
         return _FAILED_IN_RAY
     if ends_before_job(parse_lines([line for line, _ in lines[-MAX_LINES:]])):
         return _LOG_ENDS_EARLY
-    if jobs := list_unexplained_failures(changes):
+    if jobs:
         return _ask_for_status(jobs)
     return JobOutcome()
 

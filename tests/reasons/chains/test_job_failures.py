@@ -225,3 +225,45 @@ def test_failed_beside_another_state_is_rays_word(state):
     said, _ = answer(format_row(FAILURES["program"]._replace(state=state)))
     assert BLAME.search(said)
     assert "AppFailed" not in said
+
+
+@pytest.mark.parametrize("form", [format_row, format_yaml, format_description])
+def test_failed_beside_a_retry_is_not_taken_for_rays_word(form):
+    said, _ = answer(form(FAILURES["no result after the submitter"]._replace(state="Retrying")))
+    assert not BLAME.search(said)
+
+
+def test_rays_word_about_one_job_does_not_explain_the_rows_of_others():
+    running = format_row(FAILURES["program"]._replace(state="Running")).replace("train", "embed")
+    pasted = read(running + format_row(FAILURES["no result after the submitter"]))
+    assert "train" in pasted.all_clear
+    assert not BLAME.search(pasted.all_clear)
+
+
+@pytest.mark.parametrize("command", ["", f"$ {LIST_FAILED_JOBS}\n"], ids=["alone", "with its command"])
+@pytest.mark.parametrize("end_time", ["", "2026-01-01T11:59:10Z   "], ids=["of a report", "of the manual"])
+@pytest.mark.parametrize("name", ["no result after the submitter", "active deadline"])
+def test_printed_list_of_failed_jobs_can_be_pasted(name, end_time, command):
+    failure = FAILURES[name]
+    text = f"{command}team-a   train   {end_time}{failure.message}\n"
+    said, quotes = answer(text)
+    assert re.search(f"team-a/train has failed: .*{failure.cause}", said)
+    assert quotes == [failure.message]
+
+
+@pytest.mark.parametrize(
+    ("row", "command"),
+    [
+        (f"team-a   7b-tune   FAILED   Failed   {ago(650)}   {ago(50)}   10m", "rayjob 7b-tune --namespace team-a"),
+        ("train   ValidationFailed   10m", "rayjob train"),
+        ("team-a   train   ValidationFailed   10m", "rayjob train --namespace team-a"),
+    ],
+)
+def test_row_without_its_header_names_its_job(row, command):
+    pasted = read(f"{row}\n")
+    assert f"kubectl describe {command}" in " ".join((pasted.remedy, *(reason.next_step for reason in pasted.reasons)))
+
+
+def test_sentence_with_a_duration_is_no_row_of_a_job_without_a_status():
+    pasted = read(f"$ kubectl get rayjobs\n{format_row(FAILURES['program'])}\nit failed after 10m or so\n")
+    assert not pasted.reasons

@@ -7,7 +7,7 @@ from typing import Final
 
 import msgspec
 
-from advisor.knowledge.deadlines import SUBMITTER_CONTAINER, find_passed_deadline
+from advisor.knowledge.deadlines import FAILED_STATES, SUBMITTER_CONTAINER, find_passed_deadline
 from advisor.model.inputs.source_data import RayDetails, SubmitterEnd
 from advisor.model.reason import WORKLOAD_ADMITTED, WORKLOAD_FINISHED, Statement, StatementSource
 from advisor.model.start import PodStart
@@ -343,7 +343,7 @@ class RayStatus(_Conditions, rename="camel"):
         job_state = self.job_deployment_status or ""
         is_state_known = not job_state or job_state in rayjob.STATES or job_state.startswith(_ERROR_STATES)
         unknown_state = () if is_state_known else (f"state {job_state}"[:_MAX_NAME_CHARACTERS],)
-        deadline = find_passed_deadline(self.message) if job_state in ("Failed", "Retrying") else None
+        deadline = find_passed_deadline(self.message) if job_state in FAILED_STATES else None
         return RayDetails(
             passed_deadline="" if deadline is None else deadline.name,
             is_rolling_back=bool(self.get_condition("RollbackInProgress", "True")),

@@ -7,6 +7,7 @@ from typing import Any, Final
 
 import msgspec
 
+from advisor.knowledge.deadlines import FAILED_STATES
 from advisor.manifests.quantity import parse_kubernetes_quantity
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import RAY_KINDS, WORKLOAD_KIND, ObjectId, Statement, StatementSource
@@ -150,7 +151,7 @@ def _list_job_statements(change: ObjectChange) -> Iterator[Statement]:
     if not details or any(statement.source is source for statement in change.statements):
         return
     # KubeRay fails a RayJob only after its submitter has ended, and from 1.1 on. FAILED alone may be KubeRay's word.
-    if details.work_state == "FAILED" and (change.state or details.work_message):
+    if details.work_state == "FAILED" and (change.state not in (None, *FAILED_STATES) or details.work_message):
         yield Statement(source=source, reason="FAILED", message=details.work_message)
     elif details.work_state == "PENDING" and change.state in (None, "Running"):
         yield Statement(source=source, reason="PENDING", message=details.work_message, since=details.reached_at)

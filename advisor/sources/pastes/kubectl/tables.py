@@ -8,6 +8,7 @@ import re
 from collections.abc import Callable
 from typing import Any, Final, NamedTuple
 
+from advisor.knowledge.deadlines import DEADLINES, FAILED_STATES
 from advisor.model.reason import (
     WORKLOAD_ADMITTED,
     WORKLOAD_FINISHED,
@@ -42,6 +43,11 @@ _JOB_STATE: Final = re.compile(
 )
 _FAILED_STEP: Final = re.compile(r"ValidationFailed|Failed\w+|WaitFor\w+")
 _JOB_STATUSES: Final = frozenset({"PENDING", "RUNNING", "STOPPED", "SUCCEEDED", "FAILED"})
+_PASSED_DEADLINE: Final = re.compile(
+    rf"\s*(?P<namespace>{NAME})\s+(?P<name>{NAME})\s\s+(?:(?:{STAMP}|<none>)\s+)?"
+    rf"(?P<message>(?:{'|'.join(deadline.message_start for deadline in DEADLINES)}).*)"
+)
+"""A row of the command with which reports and the manual list the RayJobs that have failed at a deadline."""
 _CLUSTER_STATES: Final = frozenset({"ready", "suspended", "failed", "unhealthy"})
 _STARTING: Final = re.compile(r"Pending|ContainerCreating|PodInitializing|Init:\d+/\d+")
 _EXITED: Final = re.compile(r"Error|OOMKilled|CrashLoopBackOff|StartError|ContainerCannotRun|(?:ExitCode|Signal):\d+")
@@ -82,10 +88,13 @@ def read_row(line: str, header: str, command: Command) -> PastedObject | None:
             is_scheduled=status not in ("Pending", "SchedulingGated"),
             has_started=status in ("Running", "Completed") or _EXITED.fullmatch(status) is not None,
         )
+    if failed := _PASSED_DEADLINE.match(line):
+        job, statement = ObjectId("RayJob", failed["namespace"], failed["name"]), _state("", failed["message"].strip())
+        return PastedObject(change=make_change(job, state="Failed", statements=(statement,)))
     cells = line.split()
     if not cells or cells[0].endswith(":"):
         return None
-    has_namespace = "NAMESPACE" in header or (not header and len(cells) > 1 and _is_generated(cells[1]))
+    has_namespace = "NAMESPACE" in header or (not header and len(cells) > 1 and _is_name(cells[1]))
     namespace = cells.pop(0) if has_namespace and len(cells) > 1 else command.namespace
     named = _NAMED.fullmatch(cells[0]) if cells else None
     if named is None:
@@ -99,17 +108,22 @@ def read_row(line: str, header: str, command: Command) -> PastedObject | None:
     return PastedObject(change=change, has_ages=True)
 
 
-def _is_generated(cell: str) -> bool:
-    return cell not in _CLUSTER_STATES and re.fullmatch(r"[a-z][a-z0-9.-]*", cell) is not None
+def _is_name(cell: str) -> bool:
+    """Whether a row's second cell is a name, and no state, count, quantity or age."""
+    return cell not in _CLUSTER_STATES and re.fullmatch(r"(?:\d[a-z0-9]*-|[a-z])[a-z0-9.-]*", cell) is not None
 
 
 def _find_kind(cells: list[str], header: str, command: Command) -> str:
     if header:
         return next((kind for column, kind in _KIND_BY_COLUMN if column in " ".join(header.split())), "")
-    if any(map(_JOB_STATE.fullmatch, cells[1:3])) and any(re.fullmatch(STAMP, cell) for cell in cells):
+    has_job_state = any(map(_JOB_STATE.fullmatch, cells[1:3]))
+    has_start_time = any(re.fullmatch(STAMP, cell) for cell in cells)
+    if (has_job_state and has_start_time) or cells[1:-1] == ["ValidationFailed"]:
         return "RayJob"
     if _CLUSTER_STATES.intersection(cells[2:]) and cells[1].isdigit():
         return "RayCluster"
+    if command.kind == "RayJob" and not has_job_state and _JOB_STATUSES.isdisjoint(cells):
+        return ""  # other columns, or a sentence, in which a duration only looks like an age
     return command.kind if command.verb == "get" and len(cells) > 2 else ""
 
 
@@ -171,7 +185,7 @@ def _get_pod_statement(row: re.Match[str], *, is_ready: bool) -> Statement | Non
 
 
 def _read_job(row: _Row) -> dict[str, Any]:
-    """The state Failed is no statement: a row lacks its reason, and KubeRay may have written the FAILED beside it."""
+    """A failure is no statement: a row lacks its reason, and KubeRay may have written the FAILED beside it."""
     state = next((cell for cell in row.cells if _JOB_STATE.fullmatch(cell)), None)
     status = next((cell for cell in row.cells if cell in _JOB_STATUSES), None)
     statements = []
@@ -179,7 +193,7 @@ def _read_job(row: _Row) -> dict[str, Any]:
         statements.append(_state("NotReady", "the RayJob has no status", row.created))
     elif state is not None and status is None and _FAILED_STEP.fullmatch(state):
         statements.append(_state(state))
-    elif status == "FAILED" and state not in (None, "Failed"):
+    elif status == "FAILED" and state not in (None, *FAILED_STATES):
         statements.append(_state(status))
     return {"state": state, "ready": status is not None, "statements": tuple(statements)}
 
