@@ -6,7 +6,7 @@ from typing import Final, NamedTuple
 
 from advisor.knowledge.ray_errors import PROGRAM_EXIT
 from advisor.model.inputs.source_data import ObjectChange
-from advisor.model.reason import ObjectId, StatementSource
+from advisor.model.reason import ObjectId, Statement, StatementSource
 from advisor.reasons.components.rayjob import FAILED_IN_RAY_REASONS, SUBMITTER_TIMEOUT
 from advisor.sources.logs.ray.job_results import ends_before_job
 from advisor.sources.logs.ray.log_lines import parse_lines
@@ -50,9 +50,18 @@ def states_program_exit(lines: Sequence[tuple[str, ObjectId]]) -> bool:
 
 
 def list_unexplained_failures(changes: Sequence[ObjectChange]) -> list[ObjectChange]:
-    """Return the failed RayJobs whose reason was not pasted, since a row of `kubectl get` has none."""
+    """Return the failed RayJobs whose reason was not pasted, as in a row of `kubectl get` or a part of a status."""
     failed = (change for change in changes if change.kind == "RayJob" and change.state == "Failed")
-    return [job for job in failed if all(stated.source is not StatementSource.STATUS for stated in job.statements)]
+    return [job for job in failed if not any(_explains_failure(stated, job) for stated in job.statements)]
+
+
+def _explains_failure(stated: Statement, job: ObjectChange) -> bool:
+    """Without a message, AppFailed is Ray's word only beside Ray's FAILED: KubeRay writes it for a lost head too."""
+    if stated.source is not StatementSource.STATUS:
+        return False
+    if stated.reason == "AppFailed" and not stated.message:
+        return job.details is not None and job.details.work_state == "FAILED"
+    return bool(stated.message) or stated.reason != job.state
 
 
 def _ask_for_status(jobs: Sequence[ObjectChange]) -> JobOutcome:
@@ -65,4 +74,4 @@ def _ask_for_status(jobs: Sequence[ObjectChange]) -> JobOutcome:
         f"give the output of `{shlex.join(command)}`, which has the reason; KubeRay 1.5 and later also mark a "
         "successful job as failed if they read its result too late"
     )
-    return JobOutcome(f"{who}, and a row does not say why", remedy)
+    return JobOutcome(f"{who}, and the input does not say why", remedy)

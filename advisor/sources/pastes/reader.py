@@ -429,8 +429,11 @@ def _describe_unquoted(snapshot: PastedState, reasons: Sequence[Reason]) -> Iter
 
 
 def _describe_objects(snapshot: PastedState, reasons: Sequence[Reason]) -> Iterator[str]:
+    unexplained = list_unexplained_failures(snapshot.changes)
     if not reasons:
-        harmless = {explain_harmless(stated): stated for change in snapshot.changes for stated in change.statements}
+        unexplained_ids = {job.id for job in unexplained}
+        others = (change for change in snapshot.changes if change.id not in unexplained_ids)
+        harmless = {explain_harmless(stated): stated for change in others for stated in change.statements}
         yield from (f"no reason, {meaning}: {_quote(stated.text)}" for meaning, stated in harmless.items() if meaning)
         unready = (change for change in snapshot.changes if change.name and not change.ready)
         if young := [
@@ -445,8 +448,8 @@ def _describe_objects(snapshot: PastedState, reasons: Sequence[Reason]) -> Itera
             yield f"{_YOUNG_JOB}: {_quote(pending[0].text)}"
     elif pasted.lacks_cause(reasons):
         yield from islice(_describe_unquoted(snapshot, reasons), _MAX_NAMED)
-    if reasons and (failed := [job.name for job in list_unexplained_failures(snapshot.changes)]):
-        yield f"failed RayJobs whose rows do not say why: {format_names(failed, _MAX_NAMED)}"
+    if reasons and (failed := [job.name for job in unexplained]):
+        yield f"failed RayJobs of which the input does not say why: {format_names(failed, _MAX_NAMED)}"
     if snapshot.unknown and all(reason.is_vague for reason in reasons):
         yield f"not understood: {format_names(snapshot.unknown, _MAX_NAMED)}"
     troubled = [change.name for change in snapshot.unrelated if change.kind == "Pod" and change.statements]

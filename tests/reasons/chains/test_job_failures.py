@@ -4,6 +4,7 @@ The table has every assignment to Status.Reason in ray-project/kuberay 1.8.0,
 ray-operator/controllers/ray/rayjob_controller.go, with the status.jobStatus that can stand beside it.
 """
 
+import json
 import re
 import subprocess
 from typing import NamedTuple
@@ -267,3 +268,18 @@ def test_row_without_its_header_names_its_job(row, command):
 def test_sentence_with_a_duration_is_no_row_of_a_job_without_a_status():
     pasted = read(f"$ kubectl get rayjobs\n{format_row(FAILURES['program'])}\nit failed after 10m or so\n")
     assert not pasted.reasons
+
+
+@pytest.mark.parametrize(("reason", "job_status"), [("AppFailed", "RUNNING"), ("AppFailed", ""), ("", "FAILED")])
+def test_status_without_its_message_blames_no_program(reason, job_status):
+    said, _ = answer(format_description(Failure(reason, "", job_status, cause="")))
+    assert not BLAME.search(said)
+    assert "kubectl describe rayjob train" in said
+
+
+def test_json_with_an_escaped_emoji_is_read_to_its_end():
+    failure = FAILURES["job lost after the submitter"]
+    manifest = make_job(failure)
+    manifest["metadata"]["annotations"] = {"note": "\N{ROCKET}"}
+    said, _ = answer(json.dumps(manifest, indent=4, sort_keys=True))
+    assert re.search(f"team-a/train has failed: .*{failure.cause}", said)

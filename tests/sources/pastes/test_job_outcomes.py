@@ -26,7 +26,7 @@ def test_log_that_ends_while_its_job_runs_suggests_a_broken_stream(later_lines, 
 
 def test_failed_row_is_named_beside_the_reason_of_another_object():
     pasted = read(EXAMPLES["failed row"].text, EXAMPLES["evicted worker"].text)
-    assert any("do not say why: train" in note.message for note in pasted.notes)
+    assert any("does not say why: train" in note.message for note in pasted.notes)
 
 
 @pytest.mark.parametrize(

@@ -1,5 +1,6 @@
 """Tolerant reader of YAML and JSON documents that may be cut off, shortened, or surrounded by prose."""
 
+import json
 import re
 from collections.abc import Iterator, Sequence
 from typing import Any, Final, NamedTuple
@@ -10,6 +11,8 @@ _KEY: Final = re.compile(r'(\s*)(?:- )?(?:[a-z][\w./-]*|"[\w./-]+"):(?: |$)')
 _JSON_START: Final = re.compile(r'\s*(?:[{\[]\s*$|\[?\{\s*")')
 _OMISSION: Final = re.compile(r"\s*(?:\.{3,}|…|\[\.\.\.\]|<snip>|\(\.\.\.\)),?\s*")
 _GAP: Final = re.compile(r"\{\{|: +(?:\*\w|\"?\$[{(]?\w+[})]?\"?$|\.\.\.|…|<)|^\s*# *(?:\.\.\.|…)")
+_SURROGATE_PAIR: Final = re.compile(r"(?<!\\)\\u(?i:d[89ab][0-9a-f]{2})\\u(?i:d[c-f][0-9a-f]{2})")
+"""JSON can write a character such as an emoji as two escapes, which the parser of YAML refuses."""
 _LOADER: Final = getattr(yaml, "CBaseLoader", yaml.BaseLoader)
 _MAX_DEPTH: Final = 40
 _MAX_ERRORS: Final = 30
@@ -67,6 +70,7 @@ def _parse(lines: Sequence[str], start: int, end: int) -> tuple[Any, int]:
     """Return what can be read up to the first error, and the number of lines that it took."""
     text = "\n".join("" if _OMISSION.fullmatch(lines[index]) else lines[index] for index in range(start, end))
     text = re.sub(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028\u2029\ufffe\uffff]", " ", text)
+    text = _SURROGATE_PAIR.sub(lambda pair: json.loads(f'"{pair[0]}"'), text)
     if text.lstrip().startswith('"'):
         text = f"{{{text}"  # members of a JSON object
     tree, error = _build(text)
