@@ -5,6 +5,8 @@ minutes: "retry-0" has a backoffLimit, and "deadline-0" an activeDeadlineSeconds
 """
 
 import json
+import lzma
+import shutil
 from contextlib import closing
 
 import pytest
@@ -54,6 +56,19 @@ def test_watcher_counts_and_serves_the_jobs_that_the_outage_has_failed(start_sec
         assert [harm for harm in watcher.held.measurements().harms if harm.kind == FAILED_JOB] == failed_jobs
         assert read_value(watcher, FAILED_JOBS) == len(expected)
         assert read_value(watcher, LAST_FAILURE) == max((harm.until for harm in failed_jobs), default=0)
+
+
+@pytest.mark.long
+def test_watcher_counts_failed_jobs_although_the_images_tag_names_a_release_without_their_deadline(tmp_path):
+    inputs = shutil.copytree(INPUTS, tmp_path / "inputs")
+    watches = inputs / "watches.jsonl.xz"
+    retagged = lzma.decompress(watches.read_bytes()).replace(b"operator:v1.8.0", b"operator:1.0.0")
+    watches.write_bytes(lzma.compress(retagged, preset=0))
+    times = [scrape.time for scrape in read_scrapes(inputs)]
+    with closing(ReplayedSidecar(inputs)) as watcher:
+        for now in range(int(times[0]), int(times[-1])):
+            watcher.advance(now)
+        assert read_value(watcher, FAILED_JOBS) == len(FAILED_BY_DELAY)
 
 
 def test_anonymised_recording_keeps_a_sidecars_end_without_the_name_of_its_pod():

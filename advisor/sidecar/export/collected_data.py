@@ -23,6 +23,7 @@ from advisor.sidecar.keys.key_state import KeyState
 from advisor.sidecar.keys.request_meter import RequestMeter
 from advisor.sidecar.log.log_reader import LogBatch
 from advisor.sidecar.shadow.observer import Observer, ObserverSettings
+from advisor.signals.metrics.image_tags import QUEUE_DEPTH, is_cluster_queue, is_misleading_for_queue
 from advisor.simulator.queueing.informer import Change, ChangeType
 from advisor.sources.kubernetes.kinds import ObservedObject, StartLookup, as_object_change
 from advisor.sources.kubernetes.objects.warning_events import WarningEvents
@@ -70,6 +71,7 @@ class CollectedData:
         self._bounds = bounds = RingBounds()
         self._operator_pod: ObservedObject | None = None
         self.pods = OperatorPods()
+        self._depth_labels: list[dict[str, str]] = []  # of the queue of RayClusters, in the last scrape that had it
         self._blocked = BlockedObjects(bounds.seconds)
         self.blind_times = blind = BlindTimes()
         self.requests = RequestMeter(
@@ -99,6 +101,8 @@ class CollectedData:
         self._ring.take(time, exposition._replace(samples=samples))
         self._peaks.take(time, exposition)
         self.observer.add_scrape(time, exposition)
+        depths = (dict(sample.labels) for sample in exposition.samples if sample.name == QUEUE_DEPTH)
+        self._depth_labels = list(filter(is_cluster_queue, depths)) or self._depth_labels
         self._pass_setup(time)
         if not self.blind_times.is_blind:
             self._blocked.add_complete_lists(self._synced_kinds(), time)
@@ -157,9 +161,13 @@ class CollectedData:
             self._judge(time, change)
 
     def _pass_setup(self, time: float) -> None:
-        if (setup := self.pods.get_setup()) != Setup():
-            self.requests.set_setup(time, setup)
-            self._blocked.set_container(setup.container)
+        setup = self.pods.get_setup()
+        if setup == Setup():
+            return
+        if is_misleading_for_queue(setup.version, self._depth_labels):
+            setup = msgspec.structs.replace(setup, version=None)
+        self.requests.set_setup(time, setup)
+        self._blocked.set_container(setup.container)
 
     def mark_loops(self, now: float) -> None:
         """Keep the loops of a Unix time from filling the histories; it acts only every few seconds."""
