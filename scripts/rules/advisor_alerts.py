@@ -34,7 +34,7 @@ _KEYS: Final = (
         ),
         runbook=(
             "The advisor's web page Incidents lists the jobs by team, and says why the operator was late. Before a "
-            "job runs again, `kubectl kuberay-advisor why rayjob/NAME` shows its true result."
+            "job runs again, `kubectl kuberay-advisor why rayjob/NAME` looks for its true result."
         ),
         labels=("cluster", "namespace", "job"),
         need="sidecar",

@@ -126,6 +126,7 @@ def test_watcher_follows_a_replaced_ca_file(operator, ca_file, token_file, tmp_p
         mounted.write_text(content)
         scraper.once()
         errors.append(scraper.error)
+        assert scraper.last_attempt.is_untrusted == bool(scraper.error)
     assert errors == [Mentions("not trusted"), Mentions("CA file"), ""]
 
 

@@ -58,7 +58,7 @@ class ScrapeFailedError(Exception):
         self.status = status
         self.is_unreachable = is_unreachable
         self.is_untrusted = is_untrusted
-        """Whether the server's certificate has failed the verification."""
+        """Whether the server's certificate has failed the verification, or the CA file for that is unusable."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -142,7 +142,7 @@ class ScrapeAccess:
         try:
             return self.tls if self.ca_file is None else read_ca_file(self.ca_file)
         except InputNotFoundError as error:
-            raise ScrapeFailedError(f"the CA file {error.message}") from error
+            raise ScrapeFailedError(f"the CA file {error.message}", is_untrusted=True) from error
 
     def describe_credentials(self) -> str:
         """Name the credentials that each request carries, without their value; "" if it carries none."""

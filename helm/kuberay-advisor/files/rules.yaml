@@ -767,7 +767,7 @@ groups:
         annotations:
           summary: KubeRay has failed RayJobs that may have succeeded, because the operator was late.
           description: '{{ $labels.job }} in {{ $labels.namespace }}: RayJobs were failed in the last half hour. The operator looked at them too late after their submitters had ended, and did not ask Ray for their results.'
-          runbook: The advisor's web page Incidents lists the jobs by team, and says why the operator was late. Before a job runs again, `kubectl kuberay-advisor why rayjob/NAME` shows its true result.
+          runbook: The advisor's web page Incidents lists the jobs by team, and says why the operator was late. Before a job runs again, `kubectl kuberay-advisor why rayjob/NAME` looks for its true result.
           runbook_url: '@RUNBOOKS@/alerts.md#kuberayjobsfailedbydelay'
       - alert: KubeRayHotKey
         expr: |-
