@@ -60,7 +60,7 @@ def _explains_failure(stated: Statement, job: ObjectChange) -> bool:
     if stated.source is not StatementSource.STATUS:
         return False
     if stated.reason == "AppFailed" and not stated.message:
-        return job.details is not None and job.details.work_state == "FAILED"
+        return bool(job.details and job.details.work_state == "FAILED")
     return bool(stated.message) or stated.reason != job.state
 
 
