@@ -64,7 +64,8 @@ kuberay-advisor size --clusters 1000 --workers 3 --per-second 100
 
 All times are simulated: a write takes 10 ms, a Pod runs 20 s after its creation, and the API server handles 1,000
 writes a second. The defaults are those of KubeRay's chart, with its CPU limit. A delay is the mean operator delay, and
-CPU is the mean over the load. Memory is for Pods of unknown size, and encloses KubeRay's `benchmark/memory_benchmark`.
+CPU is the mean over the load. Memory is a range, because the size of your Pods is unknown: set the limit to its upper
+end. The figures of KubeRay's `benchmark/memory_benchmark` lie within such ranges.
 
 {sizes}
 

@@ -52,7 +52,10 @@ _PAGE = Page(
         "less often. With a watcher, the report names that client; otherwise the object's managedFields do. Split a "
         "very large cluster into several, or let its scale-up pass: others are not held up while workers are idle."
     ),
-    what_not_to_do="Do not raise concurrency: it cannot speed up one key.",
+    what_not_to_do=(
+        "Do not raise concurrency for this object: more workers cannot speed up one key. Add workers only if other "
+        "objects wait for a worker meanwhile."
+    ),
     rests_on=(
         "The queue locks a key while a worker has it and hands it out again only afterwards "
         "(kubernetes-sigs/controller-runtime, `pkg/controller/priorityqueue/priorityqueue.go`)."

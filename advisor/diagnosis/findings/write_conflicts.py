@@ -48,7 +48,7 @@ _PAGE = Page(
         "fields; with two operators, give each its own namespaces (`watchNamespace`). Without another writer, the "
         "operator conflicts with itself under load: fix what makes it slow."
     ),
-    what_not_to_do="Do not raise concurrency: it neither causes nor cures conflicts of one key.",
+    what_not_to_do="Do not raise concurrency: more workers do not cure conflicts.",
     rests_on=(
         "The API server refuses an update that names an old resource version with 409 (kubernetes/community, "
         "`contributors/devel/sig-architecture/api-conventions.md`), and the operator reads from a cache that may be "

@@ -61,12 +61,12 @@ class Policy(msgspec.Struct, frozen=True, kw_only=True):
     """How many of your usual RayJobs or RayClusters may arrive at the same time. Settings for them are then offered,
     and `--write-patch` writes those. Unset, a preparation for 100 is only shown; 0 turns it off."""
     max_workers: float = _UNSTATED[SettingName.CONCURRENCY]
-    """Most workers to advise for a burst, unless it is late with more than half as many. With 30 ms for a write they
-    can send 1,000 requests a second."""
+    """Most workers to advise for a burst; with 30 ms for a write, they can send 1,000 requests a second. This limit
+    gives way if a load is still late with more than half of these workers."""
     max_qps: float = _UNSTATED[SettingName.QPS]
-    """Highest QPS to advise, unless a load is late with more than half of it: three times the default of KubeRay."""
+    """Highest QPS to advise: three times the default of KubeRay. It gives way like `max_workers`."""
     max_cpu_cores: float = _UNSTATED[SettingName.CPU]
-    """Highest CPU limit to advise, unless a load is late with more than half of it."""
+    """Highest CPU limit to advise. It gives way like `max_workers`."""
     hard_limits: bool = False
     """Whether no setting is ever raised beyond a `max_workers`, `max_qps` or `max_cpu_cores` that you have stated, even
     if requests stay late. It lowers no present value."""
