@@ -83,7 +83,7 @@ def test_advice_starts_from_the_settings_that_run_now(tmp_path):
         record(tmp_path / "a", OperatorSettings(), 420.0, arrivals=sweep(65, 60), restarts=applied), Options()
     )
     assert (report.advice.concurrency.current, report.recommendation.status) == (32, Status.SUFFICES)
-    assert "has been given --reconcile-concurrency 32" in make_summary(report).next_step
+    assert "has set --reconcile-concurrency to 32" in make_summary(report).next_step
 
 
 def test_workers_that_the_advice_gives_are_no_finding(tmp_path):

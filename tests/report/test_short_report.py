@@ -129,7 +129,7 @@ def test_change_has_its_contributions_limit_risk_and_one_patch():
     assert "--qps" in entries["Needed"]
     assert "17 s" in entries["Needed"]
     assert "API server" in entries["Limit"]
-    assert "--reconcile-concurrency 1" in entries["Check"]
+    assert "set --reconcile-concurrency to 1." in entries["Check"]
     assert "slow down" in entries["Risk"]
     assert entries["Patch"] == "kubectl patch x"
 

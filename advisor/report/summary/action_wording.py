@@ -124,7 +124,7 @@ def _describe_situation(action: Action, report: Report) -> str:
         case Situation.KNOWN_BUG if action.bug is not None:
             text = _describe_bug_fix(action.bug)
         case Situation.ALREADY_APPLIED:
-            text = f"Nothing more: since then the operator has been given {describe_values(report, action.applied)}."
+            text = f"Nothing more: since then, somebody has set {describe_values(report, action.applied)}."
         case Situation.STATED_FAILURE | Situation.JOBS_HAVE_FAILED:
             text = action.instruction
         case Situation.CAUSE_IS_OPEN if action.question is not None:
@@ -420,21 +420,20 @@ def _describe_new_value(advice: Advice, name: str, knob: KnobAdvice) -> str:
 def describe_going_back(report: Report, settings: Iterable[ChangedSetting]) -> str:
     """Say how to undo some changes, as in "Go back: install release 1.4 again and set --qps to 100"."""
     reversals = []
-    earlier_values = []
+    earlier_values = {}
     for changed in settings:
         if isinstance(changed.before, str):  # The release is a text, and all other settings are numbers.
             reversals.append(f"install release {changed.before} again")
         else:
-            earlier_value = format_setting(changed.setting, changed.before)
-            earlier_values.append(f"{name_setting(report, changed.setting)} to {earlier_value}")
+            earlier_values[changed.setting] = changed.before
     if earlier_values:
-        reversals.append(f"set {join_with_and(earlier_values)}")
+        reversals.append(f"set {describe_values(report, earlier_values)}")
     return f"Go back: {join_with_and(reversals)}."
 
 
 def describe_values(report: Report, values: Mapping[str, float]) -> str:
-    """Describe values of settings, as in "--qps 5 and --burst 10"; "" without any."""
-    described = [f"{name_setting(report, name)} {format_setting(name, value)}" for name, value in values.items()]
+    """Return the words that follow "set", as in "--qps to 5 and --burst to 10"; "" without any value."""
+    described = [f"{name_setting(report, name)} to {format_setting(name, value)}" for name, value in values.items()]
     return join_with_and(described)
 
 

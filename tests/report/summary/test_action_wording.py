@@ -121,7 +121,7 @@ THROTTLED = lead(FindingCode.CLIENT_THROTTLED)
         "applied": (
             Situation.ALREADY_APPLIED,
             OVER | recommend(Status.SUFFICES, loads=(EARLIER_LOAD,)),
-            ["concurrency 2, --qps 100 and --burst 200"],
+            ["concurrency to 2, --qps to 100 and --burst to 200"],
         ),
         "question": (
             Situation.CAUSE_IS_OPEN,

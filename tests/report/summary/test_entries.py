@@ -190,7 +190,7 @@ STEPS = (AdvisedInstruction.RAISE_QPS, "kubectl get", "look", "ask")
         "single change": (advise(), "Needed", []),
         "limit": (advise(next_limit="the server"), "Limit", ["The server."]),
         "risk": (advise(risk=RISK), "Risk", ["may hurt"]),
-        "way back": (advise(risk=RISK), "Check", ["errors", "--qps 5"]),
+        "way back": (advise(risk=RISK), "Check", ["errors", "set --qps to 5"]),
         "no way back": (advise(risk=replace(RISK, rollback={})), "Check", ["errors", "!go back"]),
         "assumed": ({"profile": ProfileUsed(name="", title="", why="", is_assumed=True)}, "Assumed", ["--profile"]),
         "recognised": ({"profile": ProfileUsed(name="", title="", why="")}, "Assumed", []),
