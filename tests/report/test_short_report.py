@@ -141,6 +141,18 @@ def test_entry_that_is_too_long_leaves_its_room_to_less_important_ones():
     assert {"Check", "Requests"} <= entries.keys()
 
 
+def test_hint_at_many_omitted_entries_stays_within_the_limit():
+    report = example()
+    advice = replace(report.advice, next_limit="then the API server limits")
+    notes = (ReadNote(where="file", message="it is cut off"),) * 3
+    for word_count in range(0, 300, 20):
+        risk = Risk(summary="word " * word_count, watch="their time", rollback={})
+        crowded = replace(report, advice=replace(advice, risk=risk), source=replace(report.source, notes=notes))
+        lines = render(crowded, "text").splitlines()
+        assert len(lines) <= MAX_LINES
+        assert "--verbose" in " ".join(lines[-2:])
+
+
 def test_patch_of_any_length_leaves_room_for_a_note_on_the_input():
     source = replace(example().source, notes=(ReadNote(where="file", message="it is cut off"),))
     for line_count in range(1, MAX_LINES):

@@ -24,6 +24,7 @@ _GAP = 2
 _GUTTER = 10
 """Columns for the label of an entry."""
 _UNLIMITED = 1_000_000
+_HINT = "--verbose shows the details"
 
 
 def render_text(document: Document, *, width: int, verbose: bool = False) -> str:
@@ -84,10 +85,17 @@ class _Layout:
             else:
                 parts[place] = []
                 omitted.append(f'"{_join(self._style(entry.title))}"')
-        hint = (
-            f"--verbose shows the details{', and more under ' if omitted else ''}{', '.join(dict.fromkeys(omitted))}."
-        )
-        return [*chain.from_iterable(parts), *self._lines(hint, self._gutter, "dim")]
+        return [*chain.from_iterable(parts), *self._fit_hint(list(dict.fromkeys(omitted)), room - used_lines)]
+
+    def _fit_hint(self, omitted: Sequence[str], room: int) -> list[_Pieces]:
+        """Return the hint at --verbose, with as many of the first omitted labels as fit into the remaining lines."""
+        for count in range(len(omitted), 0, -1):
+            others = " and others" if count < len(omitted) else ""
+            hint = f"{_HINT}, and more under {', '.join(omitted[:count])}{others}."
+            lines = self._lines(hint, self._gutter, "dim")
+            if len(lines) <= max(room, 1):
+                return lines
+        return self._lines(f"{_HINT}.", self._gutter, "dim")
 
     def _label(self, label: Line, lines: Sequence[_Pieces]) -> list[_Pieces]:
         """Put a label into the indentation of the first line."""
