@@ -142,7 +142,8 @@ def _make_problem(report: Report, action: ActionText) -> Iterator[Block]:
     that the advisor does not recognise may get an entry "Error" (`find_unexplained_error`).
     """
     reason = get_leading_reason(report)
-    affected = [line for line in describe_affected(report) if not _is_named_in_headline(line, reason)]
+    lines = describe_affected(report, is_beside_harms=True)
+    affected = [line for line in lines if not _is_named_in_headline(line, reason)]
     incident = get_leading_incident(report)
     if incident is not None:
         yield from make_harm_entries(incident)

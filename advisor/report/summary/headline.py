@@ -42,7 +42,12 @@ from advisor.reasons.grouping import UNNAMED
 from advisor.reasons.kinds import OUTAGES
 from advisor.report.reason_wording import name_objects
 from advisor.report.summary.failed_job_wording import add_failed_jobs
-from advisor.report.summary.incident_wording import describe_hotspot, describe_incident, name_late_requests
+from advisor.report.summary.incident_wording import (
+    describe_hotspot,
+    describe_incident,
+    name_late_requests,
+    name_other_late_requests,
+)
 
 _MIN_NOTICEABLE_WAIT_SECONDS: Final = 0.5
 """The headline mentions the mean wait in a controller's queue only if that wait is at least this long.
@@ -339,19 +344,22 @@ def _describe_busy_namespace(report: Report, *, is_over: bool) -> str:
     return f" Namespace {busiest.namespace} {verb} {busiest.busy_share:.0%} of the load."
 
 
-def describe_affected(report: Report) -> list[str]:
+def describe_affected(report: Report, *, is_beside_harms: bool = False) -> list[str]:
     """Return the lines that say who suffers from the report's first finding; an empty list if that is not known.
 
     The lines name the first of these that the finding has: the objects of its stated reason, the objects that waited
     longest in its incident, and the RayClusters that are stuck. Without any of these, a line may say how long new
     RayClusters took to get ready.
+
+    With ``is_beside_harms``, the reader also sees the incident's failed jobs, so those are left out.
     """
     reason = get_leading_reason(report)
     if reason is not None:
         return _describe_objects_of_reason(reason)
     incident = get_leading_incident(report)
     if incident is not None and incident.objects:
-        return [name_late_requests(incident)]
+        line = name_other_late_requests(incident) if is_beside_harms else name_late_requests(incident)
+        return [line] if line else []
     if incident is not None and not incident.has_late_requests:
         return []  # its harmed objects have their own entries
     stuck_groups = get_stuck_clusters(report).groups

@@ -15,6 +15,7 @@ incident was found in metrics, nothing can be counted or named, and the delay is
 from typing import Final
 
 from advisor.model.formatting import format_age, format_clock, format_instant, format_value
+from advisor.model.harm import FAILED_JOB
 from advisor.model.hotspot import Hotspot
 from advisor.model.incident import (
     Category,
@@ -27,6 +28,7 @@ from advisor.model.incident import (
     RequestKind,
 )
 from advisor.model.phase import IncidentPhase
+from advisor.model.reason import ObjectId
 from advisor.model.signal import Unit
 from advisor.report.summary.harm_wording import describe_harms
 from advisor.report.summary.phase_wording import describe_phase_cause
@@ -218,6 +220,29 @@ def name_late_requests(incident: Incident) -> str:
     if has_unnamed_objects and unnamed_count > 0:
         text += f" and {unnamed_count:,} more"
     return text + count_waiting(incident)
+
+
+def name_other_late_requests(incident: Incident) -> str:
+    """Name the late requests of an incident, without the jobs that its entry "Failed" has named or counted.
+
+    An incident keeps only a few names. If "Failed" has only counted some jobs, any RayJob among the names may be one of
+    them. If no name remains, the other requests are only counted.
+    """
+    failed = next((harms for harms in incident.harms if harms.kind == FAILED_JOB), None)
+    if failed is None:
+        return name_late_requests(incident)
+    end_count = sum(late.count for late in incident.kinds if late.has_deadline)
+    other_count = (incident.request_count or 0) - min(end_count, failed.count)
+    if other_count <= 0:
+        return ""
+    failed_names = {job.subject for job in failed.examples}
+    if len(failed_names) < failed.count:
+        failed_names |= {name for name in incident.objects if ObjectId.parse(name).kind == "RayJob"}
+    names = [name for name in incident.objects if name not in failed_names][:_MAX_NAMED_OBJECTS]
+    if not names:
+        return _format_count(other_count, "other late request") + count_waiting(incident)
+    more = f" and {other_count - len(names):,} more" if other_count > len(names) else ""
+    return ", ".join(names) + more + count_waiting(incident)
 
 
 def count_waiting(incident: Incident) -> str:
