@@ -11,7 +11,7 @@ Suppose that two submitters end at 100 s, and KubeRay fails both jobs at 133 s:
 - The second job's operator had an empty queue. Nothing is reported.
 
 An end that is in time is never reported as a request. Every job has an end, so these would hide late clean-ups in the
-objective's share. All times are Unix seconds.
+objective's share. The late ends alone make no share either (`Delay.without_job_ends`). All times are Unix seconds.
 """
 
 import math
@@ -27,7 +27,7 @@ from advisor.delay.steps.owed import JobEnd, OperatorStep, get_details
 from advisor.knowledge.deadlines import MAX_PUNCTUAL_SECONDS
 from advisor.knowledge.defaults import RAYJOB_POLL_SECONDS
 from advisor.model.harm import FAILED_JOB, Harm
-from advisor.model.incident import CLEANUP_SECONDS, Category, Request, RequestKind
+from advisor.model.incident import CLEANUP_SECONDS, JOB_END_KEY_SUFFIX, Category, Request, RequestKind
 from advisor.model.inputs.source_data import ObjectChange
 from advisor.model.reason import ObjectId, StatementSource
 
@@ -75,7 +75,7 @@ class _FollowedEnd:
             kind=RequestKind.DELETION,
             category=Category.CLEANUP,
             subject=self.subject,
-            key=f"{self.since:.3f}-end",
+            key=f"{self.since:.3f}{JOB_END_KEY_SUFFIX}",
             step=OperatorStep.END_JOB,
             turns=() if result is None else ((self.since, _find_end_time(result)),),
             waiting_since=self.since if result is None else None,

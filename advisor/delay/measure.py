@@ -636,7 +636,8 @@ def _summarise(requests: Sequence[Request], now: float, objective: Objective) ->
     For an even number of requests, the median is the longer of the two middle delays.
     """
     counts = Counter(request.category for request in requests)
-    late_counts = Counter(request.category for request in requests if objective.is_late(request, now))
+    late_requests = [request for request in requests if objective.is_late(request, now)]
+    late_counts = Counter(request.category for request in late_requests)
     sorted_delays = sorted(request.get_delay_seconds(now) for request in requests)
     return Delay(
         objective=objective,
@@ -650,6 +651,7 @@ def _summarise(requests: Sequence[Request], now: float, objective: Objective) ->
             for category in Category
             if counts[category]
         ),
+        late_end_count=sum(request.is_job_end for request in late_requests),
     )
 
 

@@ -7,7 +7,7 @@ import msgspec
 
 from advisor.model.finding import FindingCode
 from advisor.model.forecast_range import find_range
-from advisor.model.incident import Arrivals, Category, CategoryShare, LoadDelay, Objective
+from advisor.model.incident import Arrivals, Category, CategoryShare, Delay, LoadDelay, Objective
 from advisor.model.inputs.change import ChangedSetting, get_old_values
 from advisor.model.readiness import Readiness
 from advisor.model.setting_table import SettingName
@@ -453,6 +453,19 @@ class Day(msgspec.Struct, frozen=True, kw_only=True):
     met_ratio: float
     request_count: int | None = None  # null from metrics
     worst: CategoryShare | None = None  # the category with the smallest share in time, which decides
+    late_end_count: int = 0  # the ends of jobs that were late; the other figures leave all ends out
+
+    @classmethod
+    def from_delay(cls, day: str, delay: Delay) -> "Day":
+        """Return the figures of a day that had this delay."""
+        shown = delay.without_job_ends()
+        return cls(
+            day=day,
+            met_ratio=round(shown.met_ratio, 5),
+            request_count=shown.request_count,
+            worst=shown.worst,
+            late_end_count=delay.late_end_count,
+        )
 
 
 class CurvePoint(msgspec.Struct, frozen=True, kw_only=True):

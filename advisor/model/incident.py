@@ -18,6 +18,8 @@ from advisor.model.worker_time import WorkerTime
 
 CLEANUP_SECONDS: Final = 120.0
 """Operator delay that a clean-up may always have: no user waits for it, but its Pods keep their nodes and quota."""
+JOB_END_KEY_SUFFIX: Final = "-end"
+"""Ends the key of a request for which a RayJob's submitter has ended."""
 _PHASE_KINDS: Final[Mapping[FindingCode | None, PhaseKind]] = {
     FindingCode.OPERATOR_FAILS: PhaseKind.DOWN,
     FindingCode.NOT_LEADER: PhaseKind.DOWN,
@@ -85,6 +87,11 @@ class Request(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
         """What distinguishes it from all other requests; those of earlier releases have no key."""
         key = self.key or str(self.turns[0][0] if self.turns else self.waiting_since)
         return f"{self.subject} {self.category} {key}"
+
+    @property
+    def is_job_end(self) -> bool:
+        """Whether it is the end of a job after its submitter's end. Such an end is only reported if it is overdue."""
+        return self.category is Category.CLEANUP and self.key.endswith(JOB_END_KEY_SUFFIX)
 
     def list_turns(self, now: float) -> tuple[tuple[float, float], ...]:
         """Return start and end of the operator's turns; one that lasts ends at ``now``."""
@@ -165,6 +172,7 @@ class Delay(msgspec.Struct, frozen=True, kw_only=True):
     late_count: int | None = None
     median_seconds: float | None = None
     categories: tuple[CategoryShare, ...] = ()  # those that had requests
+    late_end_count: int = 0  # the late clean-ups that are ends of jobs; punctual ends are in none of the counts
 
     @property
     def worst(self) -> CategoryShare | None:
@@ -175,6 +183,39 @@ class Delay(msgspec.Struct, frozen=True, kw_only=True):
     def is_met(self) -> bool:
         """Whether the share in time reaches the objective, in each category."""
         return (self.worst or self).met_ratio >= self.objective.ratio
+
+    def without_job_ends(self) -> "Delay":
+        """Return the shares that can be shown to people, and no median if that includes ends of jobs.
+
+        Only the late ends of jobs are counted. If 13 of 1,000 ends were late, a share with them would be "0% of 13".
+        """
+        end_count = self.late_end_count
+        if not end_count:
+            return self
+        shares = []
+        for share in self.categories:
+            removed_count = end_count if share.category is Category.CLEANUP else 0
+            if share.request_count > removed_count:
+                request_count, late_count = share.request_count - removed_count, share.late_count - removed_count
+                shares.append(
+                    CategoryShare(category=share.category, request_count=request_count, late_count=late_count)
+                )
+        return Delay.from_shares(self.objective, shares)
+
+    @classmethod
+    def from_shares(cls, objective: Objective, shares: Sequence[CategoryShare], late_end_count: int = 0) -> "Delay":
+        """Return the delay of the requests that were counted in these categories, without a median."""
+        request_count = sum(share.request_count for share in shares)
+        late_count = sum(share.late_count for share in shares)
+        return cls(
+            objective=objective,
+            origin=DelayOrigin.REQUESTS,
+            met_ratio=1.0 - late_count / request_count if request_count else 1.0,
+            request_count=request_count,
+            late_count=late_count,
+            categories=tuple(shares),
+            late_end_count=late_end_count,
+        )
 
 
 class RequestCount(msgspec.Struct, frozen=True):

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from advisor.delay.measure import Measure
 from advisor.model.advice import DAY_SECONDS, KEPT_SECONDS, Day
 from advisor.model.formatting import format_instant
-from advisor.model.incident import CategoryShare, DelayOrigin
+from advisor.model.incident import CategoryShare, Delay, DelayOrigin
 from advisor.model.signal import Window
 from advisor.signals.requests.estimate import sum_late_seconds
 
@@ -63,11 +63,12 @@ def _rate_by_requests(measure: Measure, part: Window) -> Day | None:
     """
     # A request that begins exactly at midnight belongs to the next day, and must not be counted on both days.
     end = math.nextafter(part.end, 0.0)
-    request_count = round(measure.count_requests(part.start, end))
-    if not request_count:
+    if not measure.count_requests(part.start, end):
         return None
-    waits_of_requests = (wait for wait in measure.late if wait.request is not None)
-    late_counts = Counter(wait.category for wait in waits_of_requests if part.start <= wait.since <= end)
+    late_requests = [
+        wait.request for wait in measure.late if wait.request is not None and part.start <= wait.since <= end
+    ]
+    late_counts = Counter(request.category for request in late_requests)
 
     shares = []
     for category, begins in measure.begins.items():
@@ -76,12 +77,8 @@ def _rate_by_requests(measure: Measure, part: Window) -> Day | None:
             shares.append(
                 CategoryShare(category=category, request_count=category_count, late_count=late_counts[category])
             )
-    return Day(
-        day=_format_date(part.start),
-        met_ratio=round(1.0 - late_counts.total() / request_count, 5),
-        request_count=request_count,
-        worst=min(shares, key=lambda share: share.met_ratio, default=None),
-    )
+    late_end_count = sum(request.is_job_end for request in late_requests)
+    return Day.from_delay(_format_date(part.start), Delay.from_shares(measure.delay.objective, shares, late_end_count))
 
 
 def _format_date(time: float) -> str:

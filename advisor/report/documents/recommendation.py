@@ -17,7 +17,7 @@ from advisor.report.forecast_wording import format_forecast
 from advisor.report.summary import readiness_wording, recommendation_wording
 from advisor.report.summary.delay_curve import draw_delay_curve
 from advisor.report.summary.entries import choose_patches, make_patch_code
-from advisor.report.summary.incident_wording import describe_objective, format_share, name_counted
+from advisor.report.summary.incident_wording import describe_late_ends, describe_objective, format_share, name_counted
 
 TITLE: Final = "Advisory report"
 SECTION: Final = "recommendation"
@@ -166,5 +166,9 @@ def _make_day_row(day: Day, wanted_ratio: float) -> Row:
     if (worst := day.worst) is not None and worst.late_count and worst.request_count != day.request_count:
         counted = f"{name_counted(worst)} among {counted}"
     met_ratio = (worst or day).met_ratio
-    verdict: Line = "met" if met_ratio >= wanted_ratio else Span("missed", "badge", "warning")
-    return day.day, format_share(met_ratio), counted, verdict
+    share = UNKNOWN if day.request_count == 0 else format_share(met_ratio)
+    if day.late_end_count:
+        counted = f"{counted}; {describe_late_ends(day.late_end_count)}"
+    is_met = met_ratio >= wanted_ratio and not day.late_end_count
+    verdict: Line = "met" if is_met else Span("missed", "badge", "warning")
+    return day.day, share, counted, verdict

@@ -269,7 +269,7 @@ def describe_delay(delay: Delay) -> str:
     repairs and clean-ups must each meet the objective. If there are several of these categories and one has missed it,
     the sentence names the worst: "50% of 2 repairs were in time, and 99% of all requests." Metrics show no single
     requests, so they give a share of the time: "The metrics show late requests for 92% of the time." If that share is
-    0, the sentence is "The metrics show no late request."
+    0, the sentence is "The metrics show no late request." Late ends of jobs are counted apart from the shares.
     """
     objective = f"The objective is {describe_objective(delay.objective)}."
     if delay.origin is DelayOrigin.METRICS:
@@ -280,15 +280,32 @@ def describe_delay(delay: Delay) -> str:
 
     if delay.request_count == 0:
         return f"No request was seen. {objective}"
+    late_ends = describe_late_ends(delay.late_end_count)
+    sentences = (_describe_shares(delay.without_job_ends()), late_ends and f"{late_ends}.", objective)
+    return " ".join(filter(None, sentences))
+
+
+def describe_late_ends(count: int) -> str:
+    """Count the ends of jobs for which the operator was late, as in "13 jobs were ended late"; "" if there are none."""
+    if not count:
+        return ""
+    return "1 job was ended late" if count == 1 else f"{count:,} jobs were ended late"
+
+
+def _describe_shares(delay: Delay) -> str:
+    """Say which share of the observed requests was in time; "" without requests."""
+    if delay.request_count == 0:
+        return ""
     share_in_time = format_share(delay.met_ratio)
     worst_category = delay.worst
     has_several_categories = len(delay.categories) > 1
     if worst_category is not None and has_several_categories and not delay.is_met:
         worst_share = f"{format_share(worst_category.met_ratio)} of {name_counted(worst_category)}"
-        return f"{worst_share} were in time, and {share_in_time} of all requests. {objective}"
-    requests = _format_count(delay.request_count or 0, "request")
-    median = format_value(delay.median_seconds or 0.0, Unit.SECONDS)
-    return f"{share_in_time} of {requests} were in time, with a median operator delay of {median}. {objective}"
+        return f"{worst_share} were in time, and {share_in_time} of all requests."
+    in_time = f"{share_in_time} of {_format_count(delay.request_count or 0, 'request')} were in time"
+    if delay.median_seconds is None:
+        return f"{in_time}."
+    return f"{in_time}, with a median operator delay of {format_value(delay.median_seconds, Unit.SECONDS)}."
 
 
 def name_holders(incident: Incident) -> str:

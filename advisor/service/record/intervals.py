@@ -60,6 +60,7 @@ class Interval(msgspec.Struct, omit_defaults=True):
 
     requests: dict[Category, int] = {}  # the number of requests in each category
     late: dict[Category, int] = {}  # how many of these requests waited longer than the objective allows
+    late_end_count: int = 0  # how many of the late clean-ups are ends of jobs
     delays: dict[int, int] = {}  # the number of these requests in each bucket
     waiting: dict[int, int] = {}  # the requests that still waited at the interval's end, by bucket of their delay then
     longest_seconds: float = 0.0  # the longest delay in `delays` and `waiting`
@@ -84,6 +85,7 @@ class Interval(msgspec.Struct, omit_defaults=True):
             self.limits = _MIXED_LIMITS if has_other_objective else other.limits
         _add_counts(self.requests, other.requests)
         _add_counts(self.late, other.late)
+        self.late_end_count += other.late_end_count
         _add_counts(self.delays, other.delays)
         _add_counts(self.waiting, other.waiting)
         self.estimated_seconds += other.estimated_seconds
@@ -113,6 +115,7 @@ class Interval(msgspec.Struct, omit_defaults=True):
                 late_count=late_count,
                 median_seconds=_find_percentile(self.delays, 0.5, self.longest_seconds),
                 categories=tuple(self._list_category_shares()),
+                late_end_count=self.late_end_count,
             )
         if not self.estimated_seconds:
             return None
@@ -156,9 +159,11 @@ class IntervalCounter:
             return
         _, wait_end = request.get_longest_turn(now)
         delay_seconds = request.get_delay_seconds(now)
+        is_late = objective.is_late(request, now)
         counted = Interval(
             requests={request.category: 1},
-            late={request.category: 1} if objective.is_late(request, now) else {},
+            late={request.category: 1} if is_late else {},
+            late_end_count=1 if is_late and request.is_job_end else 0,
             delays={_get_bucket(delay_seconds): 1},
             longest_seconds=round(delay_seconds, 3),
             limits=_get_limits(objective),

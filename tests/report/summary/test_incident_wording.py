@@ -127,6 +127,6 @@ def test_delay_gives_its_shares_rounded_down_and_then_the_objective(origin, rati
     assert list_figures(incident_wording.describe_delay(delay)) == [*figures, 95, 10, 0.1]
 
 
-def test_unknown_figures_read_as_zero_and_no_allowance_is_left_out():
+def test_unknown_count_reads_as_zero_and_unknown_median_and_no_allowance_are_left_out():
     delay = Delay(objective=Objective(seconds_per_pod=0), origin=DelayOrigin.REQUESTS, met_ratio=1.0)
-    assert list_figures(incident_wording.describe_delay(delay)) == [100, 0, 0, 95, 10]
+    assert list_figures(incident_wording.describe_delay(delay)) == [100, 0, 95, 10]

@@ -143,7 +143,7 @@ class Record:
         for start, hour in sorted(hours.items()):
             days.setdefault(format_instant(start).partition("T")[0], Interval()).add(hour)
         return tuple(
-            Day(day=day, met_ratio=round(delay.met_ratio, 5), request_count=delay.request_count, worst=delay.worst)
+            Day.from_delay(day, delay)
             for day, total in days.items()
             if (delay := total.make_delay(Objective())) is not None
         )

@@ -66,7 +66,8 @@ def _sort_key(
 
 def _get_trend_value(column: str, trend: Trend) -> float | None:
     if column == "share":
-        return None if trend.delay is None else (trend.delay.worst or trend.delay).met_ratio
+        shown = None if trend.delay is None else trend.delay.without_job_ends()
+        return None if shown is None else (shown.worst or shown).met_ratio
     return trend.since if column == "since" else _get_rise(trend.waits)
 
 

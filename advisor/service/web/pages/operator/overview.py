@@ -20,6 +20,7 @@ from advisor.report.summary.entries import make_action_blocks, make_harm_entries
 from advisor.report.summary.incident_wording import (
     RECOVERING,
     describe_account,
+    describe_late_ends,
     describe_objective,
     format_share,
     name_counted,
@@ -182,6 +183,10 @@ def _describe_settings(status: OperatorStatus) -> str:
 def _make_share_tile(delay: Delay | None, words: str) -> Section:
     if delay is None:
         return make_tile("share", f"Requests in time, {words}", UNKNOWN, "no request was observed")
+    late_ends = describe_late_ends(delay.late_end_count)
+    delay = delay.without_job_ends()
+    if delay.request_count == 0:
+        return make_tile("share", f"Requests in time, {words}", UNKNOWN, Span(late_ends, "stale"))
     objective = f"{'meets' if delay.is_met else 'below'} the objective of {describe_objective(delay.objective)}"
     verdict = Span(objective, "" if delay.is_met else "stale")
     share = format_share((delay.worst or delay).met_ratio)
@@ -190,6 +195,8 @@ def _make_share_tile(delay: Delay | None, words: str) -> Section:
     counted = f"of {delay.request_count:,}; "
     if (worst := delay.worst) is not None and worst.late_count and len(delay.categories) > 1:
         counted = f"of {name_counted(worst)}; "
+    if late_ends:
+        verdict = Span(late_ends if delay.is_met else f"{objective}; {late_ends}", "stale")
     return make_tile("share", f"Requests in time, {words}", share, (counted, verdict))
 
 

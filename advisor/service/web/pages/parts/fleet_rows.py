@@ -18,7 +18,7 @@ from advisor.report.rendering.html_renderer import render_line
 from advisor.report.rendering.markup import Markup, element
 from advisor.report.report_wording import format_preparation, format_setting_changes
 from advisor.report.summary.harm_wording import describe_harms
-from advisor.report.summary.incident_wording import format_share
+from advisor.report.summary.incident_wording import describe_late_ends, format_share
 from advisor.service.record.values import RecordedIncident
 from advisor.service.state.collecting import COLLECTING, find_collecting
 from advisor.service.state.freshness import Health, Outdated, get_data_age_seconds
@@ -242,7 +242,11 @@ def _render_collecting(status: OperatorStatus) -> Row:
 def _format_share(delay: Delay | None) -> Line:
     if delay is None:
         return UNKNOWN
-    share = Span(format_share((delay.worst or delay).met_ratio), "" if delay.is_met else "stale")
+    shown = delay.without_job_ends()
+    figure = UNKNOWN if shown.request_count == 0 else format_share((shown.worst or shown).met_ratio)
+    share = Span(figure, "" if shown.is_met else "stale")
+    if delay.late_end_count:
+        return (share, *_note(Span(describe_late_ends(delay.late_end_count))))
     return (share, *_note(Span("from metrics"))) if delay.origin is DelayOrigin.METRICS else share
 
 
