@@ -30,6 +30,7 @@ from advisor.advice.limit_finding import find_limits
 from advisor.advice.limits import Limits, Purpose
 from advisor.advice.loads.backlog import Backlog
 from advisor.advice.loads.kept import is_doubtful_with, is_late_with
+from advisor.advice.readiness.joined_offer import join_offer
 from advisor.advice.readiness.kept_costs import follow_costs
 from advisor.advice.readiness.preparation import prepare
 from advisor.advice.results.choice import Choice, SizingMethod, make_advice
@@ -92,15 +93,17 @@ def advise(inputs: AdviceInputs, previous: Previous | None = None) -> Decision:
     inputs = _cap_unapplied(inputs, limits)
 
     choice = choose_values(inputs, limits, previous.choice)
-    proposal = _rank_proposals(choice, last, limits, inputs)
+    proposal, choice = _rank_proposals(choice, last, limits, inputs)
     needed = _list_next_needed(proposal.state, proposal.advice, inputs)
     proposal = add_cpu_for_probe(proposal, limits, inputs)
     recommendation = assign_revision(make_recommendation(proposal, needed, inputs), last, inputs)
     return Decision(recommendation, proposal.choice.predictions, proposal.choice.calibration, choice)
 
 
-def _rank_proposals(choice: Choice, last: Recommendation | None, limits: Limits, inputs: AdviceInputs) -> Proposal:
-    """Return the proposal that the user gets, of all that this analysis can make."""
+def _rank_proposals(
+    choice: Choice, last: Recommendation | None, limits: Limits, inputs: AdviceInputs
+) -> tuple[Proposal, Choice]:
+    """Return the proposal that the user gets, of all that this analysis can make, and the choice to store."""
     # Findings may call for fewer workers, unless a load calls for other values or a rollout is being measured.
     can_lower = not list_moves(choice.advice) and not inputs.is_measuring_rollout
     fewer_workers = lower_excess_workers(limits, inputs) if can_lower else None
@@ -112,15 +115,22 @@ def _rank_proposals(choice: Choice, last: Recommendation | None, limits: Limits,
     # A harmful change is undone first. Only a step back from an overloaded API server outranks that state.
     if state is RecommendationState.GOING_BACK and inputs.harmful is not None:
         way_back = make_way_back(inputs.harmful, last, limits, inputs)
-        return Proposal(state, way_back, replace(without_forecasts, headroom=None), readiness)
+        return Proposal(state, way_back, replace(without_forecasts, headroom=None), readiness), choice
 
-    # There is a preparation only if no real load needs anything. It is offered for a stated burst, or joins an offer.
-    if preparation is not None and (inputs.policy.planned_burst or state is RecommendationState.OFFERED):
+    # There is a preparation only if no real load needs anything. An offer joins it, and then gives the reason.
+    if preparation is not None and state is RecommendationState.OFFERED and _does_load_lead(inputs):
+        return join_offer(choice, preparation, readiness, inputs)
+    if preparation is not None and inputs.policy.planned_burst:
         offer = replace(preparation, actions=inputs.findings.actions)
-        return Proposal(RecommendationState.OFFERED, offer, without_forecasts, readiness, offer)
+        return Proposal(RecommendationState.OFFERED, offer, without_forecasts, readiness, offer), choice
 
     # Otherwise the real loads decide, and a preparation only stands beside their values.
-    return Proposal(state, for_loads, choice, readiness, preparation)
+    return Proposal(state, for_loads, choice, readiness, preparation), choice
+
+
+def _does_load_lead(inputs: AdviceInputs) -> bool:
+    """Whether an offer's load matters more than the burst. Only a load with a shortage outranks a stated burst."""
+    return not inputs.policy.planned_burst or inputs.findings.episode.can_size
 
 
 def get_state(recommendation: Recommendation | None) -> RecommendationState:

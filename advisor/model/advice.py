@@ -591,6 +591,9 @@ class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
     # Settings for the reference burst, with their patches; null if there is nothing to apply, or other advice goes
     # first. In the state ``offered``, as for a stated burst, it is also the ``advice``.
     preparation: Advice | None = None
+    # The values that the observed loads alone would be offered, if that offer has joined the preparation. The reasons
+    # and forecasts are then those of the loads, with the values of the preparation.
+    joined_offer: dict[str, float] = {}
     cut: Cut | None = None  # until it is undone, or the lower values have served a similar load in time
     memory_kill: MemoryKill | None = None  # the latest of the last seven days; the limit has to be above that of then
     slow_probe: SlowProbe | None = None  # the same for the CPU limit; one that has not killed is kept for an hour
@@ -613,9 +616,14 @@ class Recommendation(msgspec.Struct, frozen=True, kw_only=True):
         return cut.load if is_undone and is_measured else None
 
     @property
+    def leading_preparation(self) -> Advice | None:
+        """The preparation if the reference burst is the reason for the values; None if an observed load is."""
+        return None if self.joined_offer else self.preparation
+
+    @property
     def quiet_readiness(self) -> Readiness | None:
         """The readiness if it leads; None if a load that was observed has more to say."""
-        if self.preparation is not None:
+        if self.leading_preparation is not None:
             return self.readiness
         was_late = any(seen.is_late for load in self.loads for seen in load.occurrences)
         is_steady = self.state is RecommendationState.STEADY and not self.awaits_backlog

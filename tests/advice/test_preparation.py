@@ -11,6 +11,7 @@ from msgspec.structs import replace
 from advisor.advice.decision import Previous, advise
 from advisor.advice.patches import Target
 from advisor.advice.planning import recommend_for_costs
+from advisor.advice.results.choice import Choice
 from advisor.advice.results.webhook_wording import describe_limiting_webhook
 from advisor.advice.values import get_values, list_moves
 from advisor.knowledge.profiles import KUBERAY
@@ -181,6 +182,31 @@ def test_offer_of_few_workers_does_not_displace_the_first_preparation():
     assert decide(None, loads=measured).advice.concurrency.value == 4
     joined = decide(loads=measured)
     assert (joined.state, joined.advice, list_prepared(joined)) == (State.OFFERED, joined.preparation, FIRST_STEP)
+
+
+def test_joined_offer_keeps_its_reason_and_gets_a_forecast_for_the_prepared_values():
+    measured = [make_kept(occur(1, delay_seconds=8.0), request_count=20)]
+    alone, joined = decide(None, loads=measured), decide(loads=measured)
+    assert joined.joined_offer == alone.advice.new_values
+    assert (joined.leading_preparation, joined.quiet_readiness) == (None, None)
+    assert alone.advice.concurrency.reason in joined.advice.concurrency.reason
+    assert "with 10" in joined.advice.arithmetic
+    assert joined.curve.recommended == 10
+    assert joined.leading_load.forecast.seconds < alone.leading_load.forecast.seconds
+    assert "concurrency 4" in describe_status(joined)
+
+
+def test_forecast_of_a_joined_offer_is_stored_beside_the_offers_own_values():
+    inputs = make_inputs([make_kept(occur(1, delay_seconds=8.0), request_count=20)], 1, cores=0.1, costs=QUICK)
+    first = advise(inputs)
+    stored = msgspec.json.decode(msgspec.json.encode(first.choice), type=Choice)
+    assert (stored.advice.concurrency.value, stored.raised.advice.concurrency.value) == (4, 10)
+    assert advise(inputs, Previous(first.recommendation, stored)).choice.raised is stored.raised
+
+
+def test_stated_burst_stays_the_reason_beside_an_offer_without_a_shortage():
+    stated = decide(loads=keep(occur(1, delay_seconds=8.0)), policy=Policy(planned_burst=500))
+    assert stated.leading_preparation == stated.advice
 
 
 def test_offer_of_a_whole_step_keeps_the_cpu_limit_and_the_check_of_the_preparation():

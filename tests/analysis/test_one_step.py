@@ -1,14 +1,16 @@
 """Advice on real runs that start at the defaults of KubeRay's chart, and on the runs that follow it."""
 
+import re
 from functools import cache
 
 import pytest
 
 from advisor.analysis import Options, analyse
+from advisor.analysis.comparing.setting_changes import make_change_baseline
 from advisor.model.advice import Direction
 from advisor.model.finding import FindingCode, Severity
-from advisor.model.incident import Objective
 from advisor.model.inputs.policy import Policy
+from advisor.report.renderers import render
 from advisor.sources.recordings.recording import RecordingSource
 from tests.analysis.forecast_runs import REAL, read
 
@@ -18,13 +20,6 @@ pytestmark = pytest.mark.long
 @cache
 def report_on(name, **policy):
     return analyse(RecordingSource(REAL / f"defaults-{name}"), Options(policy=Policy(**policy)))
-
-
-@cache
-def report_on_late_services(simulated_pods):
-    """They meet the default objective, so their own forecast is only given with a stricter one."""
-    options = Options(policy=Policy(most_simulated_pods=simulated_pods), objective=Objective(delay_seconds=2.0))
-    return analyse(RecordingSource(REAL / "defaults-services"), options)
 
 
 def get_prediction(report, quantity):
@@ -42,10 +37,7 @@ def get_prediction(report, quantity):
     ],
 )
 def test_first_advice_is_among_the_best_measured_settings(load, bounds, simulated_pods):
-    if load == "services":
-        report = report_on_late_services(simulated_pods)
-    else:
-        report = report_on(load, most_simulated_pods=simulated_pods)
+    report = report_on(load, most_simulated_pods=simulated_pods)
     values = {name: getattr(report.advice, name).value for name in bounds}
     assert all(low <= values[name] <= high for name, (low, high) in bounds.items()), values
     assert get_prediction(report, report.advice.goal).simulated is bool(simulated_pods)
@@ -66,8 +58,31 @@ def test_offer_for_services_that_are_in_time_joins_the_preparation():
     assert report.advice.new_values == {"concurrency": 10, "cpu_cores": 0.5}
 
 
+def test_warning_about_polls_is_also_explained_by_the_polls_beside_a_stated_burst():
+    text = render(report_on("services", planned_burst=500), "markdown")
+    assert re.search(r"\*\*Why\*\*.*RayServices is polled.*with 16", text)
+    assert re.search(r"\*\*Prepare\*\*.*500 RayClusters", text)
+
+
+def test_warning_about_polls_is_explained_by_the_polls_and_not_by_the_burst():
+    lines = render(report_on("services", most_simulated_pods=10_000.0), "text").splitlines()
+    text = " ".join(" ".join(lines).split())
+    why, expect = re.search(r" Why (.*) Expect (.*) Risk ", text).groups()
+    assert "RayServices is polled" in why
+    assert "with 10." in why
+    assert "concurrency 4" in why
+    assert "16 RayServices" in expect
+    assert "reconcileConcurrency: 10" in text
+
+
+def test_forecast_for_prepared_values_corrects_no_later_forecast():
+    report = report_on("services", most_simulated_pods=10_000.0)
+    assert report.predictions
+    assert make_change_baseline(report, 1, 0.0, report.settings).predictions == ()
+
+
 def test_polled_objects_get_a_forecast_of_their_queue_wait():
-    wait = get_prediction(report_on_late_services(10_000.0), "queue_wait_seconds_mean")
+    wait = get_prediction(report_on("services", most_simulated_pods=10_000.0), "queue_wait_seconds_mean")
     assert wait.controller == "rayservice"
     assert wait.high < wait.now / 4
 

@@ -105,6 +105,8 @@ class Choice(msgspec.Struct, frozen=True, kw_only=True):
     # setting changes and those findings show neither a setting that is too low nor time lost in a queue.
     has_reasons: bool = False
     method: SizingMethod = SizingMethod.SEARCH
+    # The reasons and forecasts of the same loads for the higher values of a preparation that this choice has joined.
+    raised: "Choice | None" = None
 
 
 class _Predicted(NamedTuple):

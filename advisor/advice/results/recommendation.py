@@ -66,6 +66,7 @@ class Proposal(NamedTuple):
     choice: Choice  # it has forecasts only if they are for the values of `advice`
     readiness: Readiness | None = None
     preparation: Advice | None = None
+    joined_offer: SettingValues | None = None  # see `Recommendation.joined_offer`
 
 
 class _Danger(NamedTuple):
@@ -126,6 +127,7 @@ def make_recommendation(proposal: Proposal, needed: SettingValues, inputs: Advic
         assumes=assumes,
         readiness=proposal.readiness,
         preparation=None if proposal.preparation is None else add_exceeded_maxima(proposal.preparation, inputs),
+        joined_offer=dict(proposal.joined_offer or {}),
     )
 
 

@@ -81,7 +81,13 @@ def remember_loads(
 
 
 def make_change_baseline(before: Report, report: int, time: float, settings: Settings) -> ChangeBasis:
-    """Return the state before a change, to compare later reports with; `report` is the ID of `before`."""
+    """Return the state before a change, to compare later reports with; `report` is the ID of `before`.
+
+    The values of a preparation are for a burst that has not come. So a forecast that an observed load has got for them
+    is not checked, and corrects no later forecast.
+    """
+    if before.preparation is not None:
+        before = replace(before, predictions=(), calibration={})
     recommendation = before.recommendation
     pod_forecast = None if recommendation is None else recommendation.pod_forecast
     restored_load = None if recommendation is None else recommendation.restored_load

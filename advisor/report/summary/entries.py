@@ -25,7 +25,7 @@ from advisor.diagnosis.findings.error_retries import ERROR_LABEL
 from advisor.diagnosis.leading import get_leading_incident, get_leading_reason, get_measured_period, has_own_figures
 from advisor.diagnosis.time_wording import describe_room
 from advisor.model.action import Holding, Situation
-from advisor.model.advice import Patch, Prediction
+from advisor.model.advice import Patch, Prediction, Recommendation
 from advisor.model.finding import Question, Severity
 from advisor.model.formatting import capitalise, describe_quantity, format_value
 from advisor.model.incident import Incident
@@ -279,7 +279,7 @@ def _make_action(report: Report, action: ActionText) -> Iterator[Block]:
     """
     yield Entry("Do", make_action_blocks(action), views=~View.HTML)
     if action.changes_settings:
-        if report.preparation is None:  # a stated burst has the entries of `_make_readiness`
+        if report.preparation is None:  # otherwise `_make_readiness` yields the reason and the patch
             yield from _make_change(report)
     elif question := get_question(report):
         yield Entry("Then", [_describe_next_analysis(question)])
@@ -347,7 +347,27 @@ def _make_readiness(report: Report) -> Iterator[Block]:
     recommendation = report.recommendation
     if recommendation is None or recommendation.readiness is None or not _can_show_readiness(report):
         return
-    preparation = recommendation.preparation
+    if recommendation.joined_offer and decide_action(report).changes_settings:
+        yield from _explain_by_load(report, recommendation)
+    else:
+        yield from _explain_by_burst(report, recommendation)
+    if (preparation := recommendation.preparation) is not None:
+        yield Entry("Risk", readiness_wording.list_check_blocks(recommendation), rank=ESSENTIAL_RANK)
+        yield Entry("Patch", _make_patch_blocks(preparation.patches), rank=ESSENTIAL_RANK)
+
+
+def _explain_by_load(report: Report, recommendation: Recommendation) -> Iterator[Block]:
+    """Yield the reason and the forecast of the observed load whose offer has joined the preparation."""
+    reasons = (report.advice.arithmetic, readiness_wording.explain_higher_values(recommendation))
+    yield Entry("Why", [Paragraph(" ".join(filter(None, reasons)))])
+    effects = (describe_gain(report), readiness_wording.describe_cost(recommendation))
+    yield Entry("Expect", [Paragraph(" ".join(filter(None, effects)))], rank=IMPORTANT_RANK)
+    if recommendation.readiness is not None and recommendation.readiness.is_stated:
+        yield Entry("Prepare", [Paragraph(readiness_wording.describe_prepared(recommendation))], rank=IMPORTANT_RANK)
+
+
+def _explain_by_burst(report: Report, recommendation: Recommendation) -> Iterator[Block]:
+    """Yield what the operator can take, and how the reference burst goes without and with the preparation."""
     yield Entry("Ready", [Paragraph(readiness_wording.describe_capability(recommendation))], rank=IMPORTANT_RANK)
     if decide_action(report).changes_settings:
         yield Entry("Why", [Paragraph(readiness_wording.describe_burst(recommendation))])
@@ -357,9 +377,6 @@ def _make_readiness(report: Report) -> Iterator[Block]:
     effects = (readiness_wording.describe_prepared(recommendation), readiness_wording.describe_cost(recommendation))
     yield Entry("Expect", [Paragraph(" ".join(filter(None, effects)))], rank=IMPORTANT_RANK)
     yield Entry("Assumed", [Paragraph(readiness_wording.describe_assumptions(recommendation))], rank=IMPORTANT_RANK)
-    if preparation is not None:
-        yield Entry("Risk", readiness_wording.list_check_blocks(recommendation), rank=ESSENTIAL_RANK)
-        yield Entry("Patch", _make_patch_blocks(preparation.patches), rank=ESSENTIAL_RANK)
 
 
 def describe_gain(report: Report) -> str:

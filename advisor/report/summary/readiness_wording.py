@@ -5,12 +5,13 @@ Each function `describe_...` returns whole sentences, or "" if there is nothing 
 
 from typing import Final
 
+from advisor.advice.loads.naming import format_values
 from advisor.advice.readiness.burst import round_count
 from advisor.knowledge.defaults import GATEKEEPER_TIMEOUT_SECONDS
 from advisor.model.advice import Recommendation, Risk
 from advisor.model.formatting import format_setting, format_value, mention_setting
 from advisor.model.readiness import Capability, Costs, Readiness
-from advisor.model.setting_table import SettingName
+from advisor.model.setting_table import SIZING_SETTINGS, SettingName
 from advisor.model.signal import Unit
 from advisor.report.document_model import Block, Code, Paragraph
 from advisor.report.forecast_wording import BURST_ERROR_FACTOR, format_forecast, format_roughly, make_burst_forecast
@@ -65,6 +66,20 @@ def describe_preparation(recommendation: Recommendation) -> str:
     return f"{describe_burst(recommendation)} To prepare, {changes} with your next upgrade."
 
 
+def explain_higher_values(recommendation: Recommendation) -> str:
+    """Say which values the observed loads alone would get, where the preparation has made the values higher."""
+    offered, readiness = recommendation.joined_offer, recommendation.readiness
+    if not offered or readiness is None:
+        return ""
+    recommended = recommendation.advice.new_values
+    higher_names = [name for name in SIZING_SETTINGS if recommended.get(name) != offered.get(name)]
+    if not higher_names:
+        return ""
+    lower_values = {name: value for name, value in offered.items() if name in higher_names}
+    enough = format_values(lower_values or offered)
+    return f"The observed load needs only {enough}; the rest prepares for {_name_burst(readiness)}."
+
+
 def describe_prepared(recommendation: Recommendation) -> str:
     """Say how the burst goes after the preparation; without one, how a stated burst goes or what forbids workers."""
     readiness = recommendation.readiness
@@ -73,7 +88,8 @@ def describe_prepared(recommendation: Recommendation) -> str:
     if readiness.prepared is not None:
         verdict = "They would be in time." if readiness.prepared.meets_objective else "The last would still be late."
         delay = format_forecast(make_burst_forecast(readiness, readiness.prepared))
-        text = f"With the new values, they would wait {delay}, if writes get no slower. {verdict}"
+        burst = _name_burst(readiness) if recommendation.joined_offer else "they"  # else it has just been named
+        text = f"With the new values, {burst} would wait {delay}, if writes get no slower. {verdict}"
     elif readiness.is_stated or readiness.bound:
         verdict = "They would be in time." if readiness.present.meets_objective else "The last would be late."
         text = f"{describe_burst(recommendation)} {verdict}"

@@ -22,7 +22,7 @@ from advisor.model.formatting import (
 from advisor.model.setting_table import SettingName
 from advisor.report import forecast_wording
 from advisor.report.summary import load_wording
-from advisor.report.summary.readiness_wording import describe_capability, describe_preparation
+from advisor.report.summary.readiness_wording import describe_capability, describe_preparation, explain_higher_values
 
 
 class _Statement(NamedTuple):
@@ -34,8 +34,8 @@ class _Statement(NamedTuple):
 
 def summarise_recommendation(recommendation: Recommendation) -> str:
     """Say in one line what to set. Except for a preparation, `describe_status` begins with the same words."""
-    if recommendation.preparation is not None:
-        return f"To prepare for a burst, {_describe_step(recommendation.preparation)}"
+    if (preparation := recommendation.leading_preparation) is not None:
+        return f"To prepare for a burst, {_describe_step(preparation)}"
     return _describe_what_to_set(recommendation).summary
 
 
@@ -70,10 +70,11 @@ def describe_status(recommendation: Recommendation) -> str:
     An example is "Set concurrency 1 -> 10. That meets the objective on the hardest load." The text is never empty. It
     may end with a reminder to check a CPU limit that the data does not show (`_describe_unseen_cpu_limit`).
     """
-    if recommendation.preparation is not None:
-        return f"{describe_preparation(recommendation)} {recommendation.preparation.beyond_maximum}".rstrip()
+    if (preparation := recommendation.leading_preparation) is not None:
+        return f"{describe_preparation(recommendation)} {preparation.beyond_maximum}".rstrip()
     sentences = (
         "".join(_describe_what_to_set(recommendation)),
+        explain_higher_values(recommendation),
         recommendation.advice.beyond_maximum,
         _describe_unseen_cpu_limit(recommendation),
     )

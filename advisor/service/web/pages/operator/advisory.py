@@ -61,7 +61,7 @@ _BADGES: Final = {
 
 def summarise_gain(recommendation: Recommendation) -> str:
     """Say what the recommended values gain, or else what the operator can take; "" if neither is known."""
-    if recommendation.status is Status.CHANGE and recommendation.preparation is None:
+    if recommendation.status is Status.CHANGE and recommendation.leading_preparation is None:
         load = recommendation.leading_load
         if load is None or load.forecast is None:
             return ""
