@@ -86,9 +86,9 @@ def make_change_baseline(before: Report, report: int, time: float, settings: Set
     The values of a preparation are for a burst that has not come. So a forecast that an observed load has got for them
     is not checked, and corrects no later forecast.
     """
-    if before.preparation is not None:
-        before = replace(before, predictions=(), calibration={})
     recommendation = before.recommendation
+    if recommendation is not None and recommendation.joined_offer:
+        before = replace(before, predictions=(), calibration={})
     pod_forecast = None if recommendation is None else recommendation.pod_forecast
     restored_load = None if recommendation is None else recommendation.restored_load
     deviations = "; ".join(list_deviations(before.advice, settings, is_exact=True))
