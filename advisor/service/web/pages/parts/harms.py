@@ -13,7 +13,8 @@ _OPEN_ROWS: Final = 5
 _FAILED_HEADS: Final = ("RayJob", "submitter ended", "failed after", "its true result")
 _FAILED_NOTE: Final = (
     "The operator looked at these jobs too late after their submitters had ended, so KubeRay failed them without "
-    "asking Ray. They may have succeeded. The command finds Ray's result while the default submitter's log exists."
+    "asking Ray. They may have succeeded. The command beside each job finds Ray's result while the default "
+    "submitter's log exists."
 )
 _STARVED_HEADS: Final = ("object", "kind", "no reconcile since", "longest wait")
 _STARVED_NOTE: Final = "A restart left these running objects at low priority, and newer ones kept all workers busy."
