@@ -9,8 +9,6 @@ import msgspec
 from prometheus_client.exposition import generate_latest
 
 from advisor.model.inputs.source_data import (
-    DeletionPolicy,
-    JobPlan,
     LogRecord,
     ObjectChange,
     ReadNote,
@@ -19,12 +17,12 @@ from advisor.model.inputs.source_data import (
     Setup,
 )
 from advisor.model.measurements import Measurements
-from advisor.model.reason import FINISHED_STATES, Statement, StatementSource
+from advisor.model.reason import Statement, StatementSource
 from advisor.model.signal import Window
 from advisor.model.start import PodStart
 from advisor.service.demo.demo_operator import DemoOperator, WatchIntervals
 from advisor.service.demo.ordinary_life import PodStatuses
-from advisor.service.demo.story import FULL_NAMESPACE, SWEEP_NAMESPACE
+from advisor.service.demo.story import FULL_NAMESPACE
 from advisor.sidecar.embedded.replay_operator import ReplayOperator
 from advisor.sidecar.export.collected_data import CollectedData
 from advisor.sidecar.export.metrics_collector import SidecarCollector
@@ -97,7 +95,7 @@ class DemoSidecar:
             self._data.add_log_batch(LogBatch(condense_records(self._log.records(map(str.encode, log)))))
         for line in map(self._lines.decode, objects):
             with_status = _add_work_state(self._statuses.add_status(line))
-            change = self._objects.add(_add_shutdown(_add_refusal(with_status)))
+            change = self._objects.add(_add_refusal(with_status))
             if change is not None:
                 self._data.add_change(line.t, self._writers.add_writer(line.t, change))
                 self._embedded.add_change(line.t, change)
@@ -129,17 +127,6 @@ def _add_refusal(change: ObjectChange) -> ObjectChange:
     if change.kind != "RayCluster" or change.namespace != FULL_NAMESPACE:
         return change
     return msgspec.structs.replace(change, statements=(_REFUSAL,))
-
-
-def _add_shutdown(change: ObjectChange) -> ObjectChange:
-    """Add shutdownAfterJobFinishes to a job of the sweep that has ended, so that its clean-up is measured.
-
-    Otherwise the ends of the failed jobs would be the demo's only clean-ups, and none would be in time.
-    """
-    if change.namespace != SWEEP_NAMESPACE or change.state not in FINISHED_STATES or not change.details:
-        return change
-    plan = JobPlan(deletions=((DeletionPolicy.SHUTDOWN, change.t),))
-    return msgspec.structs.replace(change, details=msgspec.structs.replace(change.details, plan=plan))
 
 
 def _add_work_state(change: ObjectChange) -> ObjectChange:
