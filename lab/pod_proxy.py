@@ -1,17 +1,19 @@
-"""An API server proxy that serves the lab operator's metrics at ``pods/proxy``.
+"""An API server proxy that serves the lab operator's pages at ``pods/proxy``.
 
 The operator is a process on loopback, to which a real API server opens no connection.
 """
 
+import re
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Final
+from urllib.parse import urljoin
 
 import httpx
 
-_PROXIED: Final = "/proxy/metrics"
+_POD_PAGE: Final = re.compile(r"/api/v1/namespaces/[^/]+/pods/[^/]+/proxy(/.*)")
 
 
 class _Handler(BaseHTTPRequestHandler):
@@ -30,7 +32,8 @@ class _Handler(BaseHTTPRequestHandler):
 
     def _forward(self, method: str) -> None:
         self.server.requests.append((method, self.path))
-        address = self.server.metrics if self.path.endswith(_PROXIED) else self.server.api + self.path
+        page = _POD_PAGE.fullmatch(self.path)
+        address = self.server.api + self.path if page is None else urljoin(self.server.metrics, page[1])
         headers = {name: value for name in ("Authorization", "Accept") if (value := self.headers[name])}
         headers["Accept-Encoding"] = "identity"
         with (

@@ -58,7 +58,7 @@ class User:
             everywhere = pool.submit(self._analyze, f"all-{namespace}", seconds=seconds)
             somewhere = self._analyze(f"only-{namespace}", namespace, OPERATOR_NAMESPACE, seconds=seconds)
         assert any("rayclusters" in note["message"] for note in somewhere["source"]["notes"])
-        assert not any("may not" in note["message"] for note in everywhere.result()["source"]["notes"])
+        assert [note for note in everywhere.result()["source"]["notes"] if "may not" in note["message"]] == []
         return [everywhere.result(), somewhere]
 
     def _analyze(self, name: str, *namespaces: str, seconds: int) -> dict[str, Any]:
