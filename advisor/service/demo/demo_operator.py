@@ -16,7 +16,15 @@ from advisor.analysis.inputs.simulated_operator import (
 from advisor.model.inputs.source_data import Selection
 from advisor.model.signal import Window
 from advisor.service.demo.ordinary_life import EXISTING, TEAMS, OrdinaryLife, Rates
-from advisor.service.demo.story import FULL_NAMESPACE, PAST_BURST, START, SWEEP_NAMESPACE, Chapter, Story
+from advisor.service.demo.story import (
+    FULL_NAMESPACE,
+    PAST_BURST,
+    START,
+    SWEEP_LEAD_SECONDS,
+    SWEEP_NAMESPACE,
+    Chapter,
+    Story,
+)
 from advisor.signals.samples.series_names import SELECTION
 from advisor.simulator.metrics import Family, SimulatedOperator
 from advisor.simulator.parameters import Faults, OperatorSettings, WorldParameters
@@ -290,7 +298,7 @@ class _StoryWorkload:
             Deletion(end if chapter.is_over_quota else arrival.at_seconds + chapter.life_seconds, arrival.key)
             for arrival in arrivals
         ]
-        sweep = _make_sweep(chapter.sweep_run_seconds, begin, number // len(self._story.chapters))
+        sweep = _make_sweep(chapter.sweep_run_seconds, end - SWEEP_LEAD_SECONDS, number // len(self._story.chapters))
         arrivals += sweep
         deletions += [Deletion(begin + self._story.seconds, job.key, job.kind) for job in sweep]
         writer = Writer((_HOT_KEY,), chapter.writes_per_second, fault, end)

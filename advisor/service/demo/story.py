@@ -42,7 +42,9 @@ _CALM_SECONDS: Final = 45.0
 _TRIAL_SECONDS: Final = 105.0
 """The calm time after which a burst is known to be whole, and so counts as a trial of its settings."""
 _CRASH_SECONDS: Final = 105.0
-_SWEEP_RUN_SECONDS: Final = tuple(180.0 + 6.0 * number for number in range(16))
+SWEEP_LEAD_SECONDS: Final = 30.0
+"""A sweep is submitted this long before its chapter ends. Any earlier, its load would hide the chapter's own fault."""
+_SWEEP_RUN_SECONDS: Final = tuple(120.0 + 6.0 * number for number in range(16))
 """Jobs that are submitted two chapters before the crash, and succeed one after the other while the operator is down.
 KubeRay fails those that end more than 30 s before it runs again."""
 CLOSING_CHAPTER: Final = "stuck clusters"
@@ -63,7 +65,7 @@ class Chapter:
 
     `slow_factor` lengthens requests to the API server. `writes_per_second` are those of a client that changes an
     annotation of one RayCluster. With `is_over_quota` the new clusters get no Pods, and are deleted at the end of the
-    chapter. At its beginning, one team submits a sweep: a RayJob for each of the `sweep_run_seconds`.
+    chapter. Near its end, one team submits a sweep: a RayJob for each of the `sweep_run_seconds`.
     """
 
     name: str
