@@ -108,7 +108,8 @@ def _collect_incidents(service: Service, statuses: Sequence[OperatorStatus]) -> 
     since = _gauge("kuberay_advisor_incident_start_timestamp_seconds", "Begin of the ongoing incident.", "cause")
     for status in statuses:
         reading = service.reading(status.operator)
-        if (delay := reading.delay) is not None and not reading.is_blind:
+        if reading.delay is not None and not reading.is_blind:
+            delay = reading.delay.without_job_ends()
             met.add_metric((status.operator, delay.origin.value), delay.met_ratio)
             worst.add_metric((status.operator, delay.origin.value), (delay.worst or delay).met_ratio)
         if status.incident is not None:
