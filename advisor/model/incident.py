@@ -180,9 +180,14 @@ class Delay(msgspec.Struct, frozen=True, kw_only=True):
         return min(self.categories, key=lambda share: share.met_ratio, default=None)
 
     @property
+    def worst_met_ratio(self) -> float:
+        """The share in time that the objective judges: that of the worst category, if categories are known."""
+        return (self.worst or self).met_ratio
+
+    @property
     def is_met(self) -> bool:
         """Whether the share in time reaches the objective, in each category."""
-        return (self.worst or self).met_ratio >= self.objective.ratio
+        return self.worst_met_ratio >= self.objective.ratio
 
     def without_job_ends(self) -> "Delay":
         """Return the shares that can be shown to people, and no median if that includes ends of jobs.

@@ -111,7 +111,7 @@ def _collect_incidents(service: Service, statuses: Sequence[OperatorStatus]) -> 
         if reading.delay is not None and not reading.is_blind:
             delay = reading.delay.without_job_ends()
             met.add_metric((status.operator, delay.origin.value), delay.met_ratio)
-            worst.add_metric((status.operator, delay.origin.value), (delay.worst or delay).met_ratio)
+            worst.add_metric((status.operator, delay.origin.value), delay.worst_met_ratio)
         if status.incident is not None:
             incident = status.incident.incident
             since.add_metric((status.operator, incident.cause or "open"), incident.since)

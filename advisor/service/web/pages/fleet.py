@@ -66,8 +66,7 @@ def _sort_key(
 
 def _get_trend_value(column: str, trend: Trend) -> float | None:
     if column == "share":
-        shown = None if trend.delay is None else trend.delay.without_job_ends()
-        return None if shown is None else (shown.worst or shown).met_ratio
+        return None if trend.delay is None else trend.delay.without_job_ends().worst_met_ratio
     return trend.since if column == "since" else _get_rise(trend.waits)
 
 

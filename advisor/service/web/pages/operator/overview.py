@@ -189,7 +189,7 @@ def _make_share_tile(delay: Delay | None, words: str) -> Section:
         return make_tile("share", f"Requests in time, {words}", UNKNOWN, Span(late_ends, "stale"))
     objective = f"{'meets' if delay.is_met else 'below'} the objective of {describe_objective(delay.objective)}"
     verdict = Span(objective, "" if delay.is_met else "stale")
-    share = format_share((delay.worst or delay).met_ratio)
+    share = format_share(delay.worst_met_ratio)
     if delay.origin is DelayOrigin.METRICS:
         return make_tile("share", f"Time without delays, {words}", share, ("from metrics; ", verdict))
     counted = f"of {delay.request_count:,}; "

@@ -243,7 +243,7 @@ def _format_share(delay: Delay | None) -> Line:
     if delay is None:
         return UNKNOWN
     shown = delay.without_job_ends()
-    figure = UNKNOWN if shown.request_count == 0 else format_share((shown.worst or shown).met_ratio)
+    figure = UNKNOWN if shown.request_count == 0 else format_share(shown.worst_met_ratio)
     share = Span(figure, "" if shown.is_met else "stale")
     if delay.late_end_count:
         return (share, *_note(Span(describe_late_ends(delay.late_end_count))))
