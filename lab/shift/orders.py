@@ -14,7 +14,7 @@ _ROLLOUT_SECONDS: Final = 120.0
 """The time that the service has to see a rollout."""
 _SETTINGS: Final = ("concurrency", "qps", "burst")
 _NAME: Final = rf"({'|'.join(_SETTINGS)})"
-_SET: Final = re.compile(r"(?<!to go back, )(?<!has )\bset (?:[^.;\n]|\.(?=\d))+", re.IGNORECASE)
+_SET: Final = re.compile(r"(?<!to go back, )(?<!somebody has )\bset (?:[^.;\n]|\.(?=\d))+", re.IGNORECASE)
 """An order. How to undo a recommendation is none, and neither is what somebody has set."""
 _VALUE: Final = re.compile(rf"{_NAME}(?: from)?(?: [\d.,]+)? (?:to|->|→) (\d[\d,]*)", re.IGNORECASE)
 _KEEP_ALL: Final = re.compile(r"\bKeep (?:the|all) settings|\bChange nothing|\bothers do better")
