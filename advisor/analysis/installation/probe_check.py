@@ -108,7 +108,7 @@ def _may_be_at_risk(figures: ProbeFigures, scrape_seconds: Sequence[float]) -> b
 
 
 def _scrape_paced(client: KubeClient, operator: InstalledOperator, pod: str) -> Iterator[SeriesStore]:
-    """Yield all samples so far after each scrape, until one fails. The next one is made only when it is asked for."""
+    """After each answered scrape, yield all samples so far. The Pod is scraped again only if the caller goes on."""
     metrics = PodMetrics(client, operator, pod, SELECTION)
     pacer = ScrapePacer(PacingRules.starting_at(DEFAULT_INTERVAL_SECONDS))
     pacer.set_cpu_limit(operator.limits.get("cpu"))
